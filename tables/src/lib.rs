@@ -13,6 +13,7 @@ pub mod cookie;
 mod declared;
 mod exchange;
 pub mod layout;
+mod leftovers;
 mod meter;
 mod miss;
 mod owner;
@@ -29,6 +30,7 @@ pub use declared::{
     numbers_used_by_group,
 };
 pub use exchange::Sender;
+pub use leftovers::{Leftovers, is_place_of_rule};
 pub use meter::{MeterChange, MeterStatus};
 pub use miss::miss;
 pub use owner::Owner;

@@ -164,6 +164,11 @@ impl Pipeline {
         self.refusal
     }
 
+    /// Returns whether the switch has a list of rules in force, as far as its flows were read or sent.
+    pub fn has_rules(&self) -> bool {
+        self.installed.range(Stage::Select.cookie(0)..Stage::Rules.cookie(0)).next().is_some()
+    }
+
     /// Returns whether the switch refuses a part of its rules.
     pub fn lacks_rules(&self) -> bool {
         self.refusal.is_some_and(|(stage, _)| stage <= Stage::Rules)

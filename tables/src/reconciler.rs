@@ -12,6 +12,7 @@
 use crate::declared::{Objects, Status, Target, Tracking};
 use crate::exchange::{Exchange, Reply, Sender};
 use crate::layout::RULE_FLOWS;
+use crate::leftovers::Leftovers;
 use crate::meter::{Meter, MeterChange, MeterStatus};
 use crate::miss::Miss;
 use crate::pipeline::{Pipeline, PipelineUse};
@@ -94,6 +95,16 @@ impl<T: Target> Reconciler<T> {
     /// Adopts what Baton itself needs.
     pub fn need(&mut self, needs: Needs) {
         self.needs = needs;
+    }
+
+    /// Adopts what becomes of the declared flows that another cluster has left.
+    pub fn treat(&mut self, leftovers: Leftovers) {
+        self.declared.tracker.treat(leftovers);
+    }
+
+    /// Returns whether the switch has another cluster's rules as plain flows, which stay.
+    pub fn has_foreign_rules(&self) -> bool {
+        self.declared.tracker.has_foreign_rules()
     }
 
     /// Has the overload meter set, changed or taken away.

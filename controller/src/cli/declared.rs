@@ -4,11 +4,13 @@ use super::args::{ChangeOptions, Common, ObjectAdd, ObjectDelete, ObjectVerb, Sw
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, or_dash};
 use super::{actor, read_failure, request, table_request};
+use baton_pki::utc::unix_ms;
 use baton_proto::admin::{
-    Declaration, DeclareReply, DeclareRequest, Declared, ListDeclaredReply, ListDeclaredRequest,
+    Declaration, DeclareReply, DeclareRequest, Declared, DumpSwitchReply, DumpSwitchRequest,
+    ListDeclaredReply, ListDeclaredRequest, ListSwitchesRequest,
 };
 use baton_proto::client::Client;
-use migration::ownership::ObjectKind;
+use migration::ownership::{ObjectKind, service_actor};
 use network::declared::Written;
 use prost::Message;
 use serde::Serialize;
@@ -69,9 +71,12 @@ pub(super) async fn execute(
             })?;
             out::show(common.output, &object, describe)
         }
-        ObjectVerb::List { dpid, view } => {
+        ObjectVerb::List { dpid, services, view } => {
             let dpid = dpid.map(|it| it.dpid.to_string());
-            let parts = list(&mut client, common, Some(kind), dpid, view, true).await?;
+            let mut parts = list(&mut client, common, Some(kind), dpid.clone(), view, true).await?;
+            if services && kind == ObjectKind::Flow {
+                add_services(&mut client, common, dpid, &mut parts).await?;
+            }
             let all = All { switches: parts };
             let rows: Vec<_> = all.switches.iter().flat_map(Row::all_of).collect();
             out::show_list(common.output, &all, &rows, |_| table(&rows, common.output))
@@ -198,6 +203,50 @@ pub(super) async fn list(
         }
     }
     Ok(switches)
+}
+
+/// Adds the flows that the connected switches, or `only` one, have for the entries of services.
+async fn add_services(
+    client: &mut Client,
+    common: &Common,
+    only: Option<String>,
+    parts: &mut Vec<ListDeclaredReply>,
+) -> Result<(), Failure> {
+    let failed = |status| Failure::from_status("the flows of services could not be read", &status);
+    let switches = match only {
+        Some(dpid) => vec![dpid],
+        None => {
+            let all = client.list_switches(request(common, ListSwitchesRequest::default())).await;
+            let all = all.map_err(failed)?.into_inner().switches.into_iter();
+            all.filter(|switch| !switch.connected.is_empty()).map(|switch| switch.dpid).collect()
+        }
+    };
+    for dpid in switches {
+        let asked = DumpSwitchRequest { dpid, what: "flows".to_owned() };
+        let dump = client.dump_switch(table_request(common, asked)).await.map_err(failed)?;
+        let DumpSwitchReply { answered_by, dpid, mut rows } = dump.into_inner();
+        rows.retain(|flow| !flow.entry.is_empty());
+        rows.sort_by(|one, other| (&one.entry, &one.name).cmp(&(&other.entry, &other.name)));
+        let objects = Vec::from_iter(rows.into_iter().map(|flow| Declared {
+            kind: ObjectKind::Flow.to_string(),
+            actor: service_actor(flow.entry.split('/').nth(1).unwrap_or_default()),
+            at_ms:
+                unix_ms().saturating_sub(flow.counters.get("seconds").map_or(0, |age| age * 1_000)),
+            name: flow.entry,
+            spec: flow.what,
+            state: "installed".to_owned(),
+            ..Declared::default()
+        }));
+        match parts.binary_search_by(|part| part.dpid.cmp(&dpid)) {
+            Ok(place) => parts[place].objects.extend(objects),
+            Err(_) if objects.is_empty() => {}
+            Err(place) => parts.insert(
+                place,
+                ListDeclaredReply { answered_by, dpid, objects, ..Default::default() },
+            ),
+        }
+    }
+    Ok(())
 }
 
 fn describe(object: &Declared) -> String {

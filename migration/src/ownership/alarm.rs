@@ -86,11 +86,13 @@ pub enum AlarmKind {
     OtherCluster,
     /// An empty node waits for the name of a node that is up.
     NameInUse,
+    /// A switch has access rules that this cluster has not declared.
+    ForeignRules,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 21] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -111,6 +113,7 @@ impl AlarmKind {
         Self::ReplicasDiffer,
         Self::OtherCluster,
         Self::NameInUse,
+        Self::ForeignRules,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
@@ -149,6 +152,7 @@ impl AlarmKind {
             Self::ReplicasDiffer => "replicas-differ",
             Self::OtherCluster => "other-cluster",
             Self::NameInUse => "name-in-use",
+            Self::ForeignRules => "foreign-rules",
         }
     }
 }

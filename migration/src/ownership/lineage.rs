@@ -44,6 +44,8 @@ impl Entry<'_> {
     pub(super) fn descend(&mut self, lineage: Lineage) -> Outcome {
         if self.state.later.lineage.cluster != lineage.cluster {
             self.state.later.lineage = lineage;
+            // Their owners now remove the flows that were declared after the snapshot.
+            self.changes.switches.extend(self.state.switches.keys());
         }
         Ok(Done::Applied)
     }

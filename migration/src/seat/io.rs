@@ -297,6 +297,8 @@ pub enum SeatEvent<'a> {
     Shed(usize),
     /// The overload meter has dropped so many further packets at the switch.
     MeterDropped(u64),
+    /// The switch has access rules of another cluster, which stay in force, or has them no more.
+    ForeignRules(bool),
 }
 
 /// How a packet-in was handled.

@@ -25,6 +25,8 @@ pub(super) struct Tables {
     /// Decides about the overload meter, if the switch may have one.
     overload: Option<Overload>,
     reported: Report,
+    /// Whether another cluster's rules were reported.
+    has_foreign_rules: bool,
     /// Whether the application has answered a packet-in since its last plan.
     has_news: bool,
     /// When the log may next be told of removed groups and meters.
@@ -54,6 +56,7 @@ impl Tables {
             table: settings.table,
             overload: may_meter.then(Overload::default),
             reported: Report::default(),
+            has_foreign_rules: false,
             has_news: false,
             report_removed_at: Duration::ZERO,
         }
@@ -175,6 +178,7 @@ impl Tables {
             awaits_rules: waits.awaits_rules,
             slowness: cx.view.log.slowness(),
         };
+        self.reconciler.treat(setup.leftovers);
         self.reconciler.need(needs);
         if !self.reconciler.is_owner() {
             self.reconciler.owned(now);
@@ -184,6 +188,9 @@ impl Tables {
             cx.out.propose(op);
         }
         self.report_removed(cx);
+        let in_pipeline =
+            self.setup().finds_foreign_rules(cx.view.dpid, self.reconciler.pipeline());
+        self.report_foreign_rules(cx.out, in_pipeline || self.reconciler.has_foreign_rules());
         self.report(cx.out);
     }
 
@@ -220,6 +227,7 @@ impl Tables {
     /// Stops, because this node does not answer for the switch at the moment.
     pub(super) fn pause(&mut self, out: &mut impl Io) {
         self.reconciler.disowned();
+        self.report_foreign_rules(out, false);
         self.overload = self.overload.take().map(|_| Overload::default());
         self.report(out);
     }
@@ -228,6 +236,12 @@ impl Tables {
     pub(super) fn forget(&mut self, out: &mut impl Io) {
         self.reconciler.forget();
         self.pause(out);
+    }
+
+    fn report_foreign_rules(&mut self, out: &mut impl Io, has_some: bool) {
+        if std::mem::replace(&mut self.has_foreign_rules, has_some) != has_some {
+            out.report(SeatEvent::ForeignRules(has_some));
+        }
     }
 
     fn report(&mut self, out: &mut impl Io) {

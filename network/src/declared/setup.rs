@@ -33,6 +33,8 @@ pub struct Setup {
     pub port_names: Arc<PortNames>,
     /// What its declared flows mean for Baton's.
     pub flows: UserFlows,
+    /// What becomes of the declared flows that another cluster has left.
+    pub leftovers: tables::Leftovers,
     /// When the session last saw the VLANs of its ports change.
     pub vlans_changed_at: Option<Duration>,
 }
@@ -69,6 +71,11 @@ impl Setup {
     pub(crate) fn tracks(&self, dpid: Dpid) -> bool {
         self.policy.rules_of(dpid).is_some_and(|list| list.is_stateful())
             || self.entries.addresses().next().is_some()
+    }
+
+    /// Returns whether a switch's pipeline has rules, although this cluster has never had a list for it.
+    pub fn finds_foreign_rules(&self, dpid: Dpid, installed: &tables::Pipeline) -> bool {
+        installed.has_rules() && self.policy.list_of(dpid).is_none()
     }
 
     /// Returns whether the switch forwards and floods by itself.

@@ -42,6 +42,8 @@ pub(super) struct Pipeline {
     is_switched: bool,
     has_rules: bool,
     judges_fragments: bool,
+    /// The revision of the setup under which the switch was last found with another cluster's rules.
+    kept: Option<u64>,
     /// The revision of the setup whose rules the switch has confirmed, and since when it has had rules.
     confirmed: Option<(u64, Duration)>,
     /// Whether the flows of reactive forwarding have been deleted.
@@ -98,7 +100,7 @@ impl Pipeline {
 
     /// Forgets what the switch has: it may have restarted.
     pub(super) fn forget_switch(&mut self) {
-        self.is_done = false;
+        (self.is_done, self.kept) = (false, None);
         (self.setup, self.confirmed, self.judges_fragments) = (None, None, false);
     }
 
@@ -185,11 +187,9 @@ impl Forwarding {
         if !std::mem::replace(&mut pipeline.has_rules, has_rules && setup.has_pipeline) {
             pipeline.confirmed = None;
         }
-        let judges = setup.is_open_vswitch && (has_rules || setup.flows.has_rules);
-        if std::mem::replace(&mut pipeline.judges_fragments, judges) != judges {
-            let flags = if judges { FRAGMENTS_SHOW_PORTS } else { 0 };
-            out.send(&Message::SetConfig(SwitchConfig { flags, miss_send_len: u16::MAX }));
-        }
+        pipeline.kept.take_if(|_| setup.policy.list_of(cx.dpid).is_some());
+        let has_any = has_rules || setup.flows.has_rules || pipeline.kept.is_some();
+        pipeline.judge_fragments(setup.is_open_vswitch && has_any, out);
     }
 
     /// Gives the reconciler a new plan, unless it is busy with an earlier one.
@@ -202,6 +202,9 @@ impl Forwarding {
         self.pipeline.is_due = !installed.is_idle(self.now) || self.now < self.pipeline.not_before;
         if self.pipeline.is_due {
             return;
+        }
+        if cx.setup.finds_foreign_rules(cx.dpid, installed) {
+            return self.pipeline.keep_foreign(cx, out);
         }
         if !std::mem::replace(&mut self.pipeline.has_adopted, true) {
             let found = std::mem::take(&mut self.pipeline.found);
@@ -425,6 +428,24 @@ impl Forwarding {
 }
 
 impl Pipeline {
+    fn judge_fragments(&mut self, judges: bool, out: &mut dyn Out) {
+        if std::mem::replace(&mut self.judges_fragments, judges) != judges {
+            let flags = if judges { FRAGMENTS_SHOW_PORTS } else { 0 };
+            out.send(&Message::SetConfig(SwitchConfig { flags, miss_send_len: u16::MAX }));
+        }
+    }
+
+    /// Leaves another cluster's pipeline as it is. Its rules depend on its VLANs, gateways and services, so no stage may change.
+    fn keep_foreign(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.new_hosts.clear();
+        self.moved.retain(|_, until| cx.now < *until);
+        if self.kept.replace(cx.setup.revision) != Some(cx.setup.revision) {
+            self.judge_fragments(true, out);
+            // A file with services is refused until every switch has reported this.
+            out.tell(AppEvent::Switching(self.is_switched));
+        }
+    }
+
     /// Updates the hosts at other switches. While `is_frozen` none is added; while it `keeps`, those stay that the directory lacks.
     fn follow_directory(&mut self, cx: &Context<'_>, is_frozen: bool, keeps: bool) {
         let Some(directory) = cx.directory else { return };

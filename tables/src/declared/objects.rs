@@ -5,6 +5,7 @@ use super::removals::{Removals, Trace};
 use super::spec::{Key, Spec, flow_deletion, used_by_group};
 use super::{Claim, Declarations, Declared, Kind, State, Status, normal};
 use crate::cookie;
+use crate::leftovers::{begins_rules, is_place_of_rule};
 use openflow::{FlowMod, FlowStats, GroupMod, Match, Message, MeterMod, TableId, Version};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,6 +26,11 @@ pub(crate) struct Objects {
     strays: BTreeMap<Stray, Message>,
     /// Whether the last comparison found more of them than there was room for.
     pub(super) has_more_strays: bool,
+    /// Whether another cluster's rules stay, and the last query that has shown them.
+    pub(super) keeps_rules: bool,
+    pub(super) rules_seen_in: Option<u32>,
+    /// Whether all flows stay that another cluster has declared.
+    pub(super) keeps_strays: bool,
     /// Number of lists received.
     lists: u64,
 }
@@ -70,6 +76,9 @@ impl Objects {
             removals: Removals::default(),
             strays: BTreeMap::new(),
             has_more_strays: false,
+            keeps_rules: false,
+            rules_seen_in: None,
+            keeps_strays: true,
             lists: 0,
         }
     }
@@ -317,8 +326,17 @@ impl Objects {
         self.strays.entry(stray).or_insert_with(deletion);
     }
 
-    /// As [`Self::add_stray`], up to the limit.
-    pub(super) fn find_stray(&mut self, flow: &FlowStats, place: u64) {
+    /// As [`Self::add_stray`], up to the limit, and unless it stays.
+    pub(super) fn find_stray(&mut self, flow: &FlowStats, place: u64, query: u32) {
+        if self.keeps_rules && begins_rules(flow) {
+            self.rules_seen_in = Some(query);
+            self.strays.retain(|stray, _| !is_place_of_rule(stray.table, stray.priority));
+        }
+        if self.keeps_strays
+            || self.rules_seen_in.is_some() && is_place_of_rule(flow.table_id, flow.priority)
+        {
+            return;
+        }
         if self.strays.len() < MAX_STRAYS {
             self.add_stray(flow.cookie, place, flow.table_id, flow.priority, &flow.fields);
         } else {

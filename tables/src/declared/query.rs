@@ -152,7 +152,7 @@ impl Query {
                 entry.is_some_and(|entry| entry.shown().place == form.place)
             };
             if !is_in_place(key) {
-                objects.find_stray(flow, form.place);
+                objects.find_stray(flow, form.place, self.number);
             }
         } else if owner == Owner::Foreign {
             let place = normal::place(flow.table_id, flow.priority, &flow.fields);

@@ -13,6 +13,7 @@ use super::query::{Query, Scope};
 use super::spec::Key;
 use super::{Declarations, Kind, State, Status, normal};
 use crate::exchange::{Requests, Tracker};
+use crate::leftovers::Leftovers;
 use openflow::{
     ErrorMessage, FlowRemoved, FlowRemovedReason, Message, MultipartReplyBody, Version,
 };
@@ -23,6 +24,9 @@ use std::time::Duration;
 pub(crate) struct Tracking {
     declarations: Declarations,
     pub(crate) objects: Objects,
+    leftovers: Leftovers,
+    /// Whether the flows are compared although nothing was ever declared.
+    seeks_leftovers: bool,
     /// Number of queries sent.
     queries: u32,
     /// When all meters, groups and flows are compared next.
@@ -72,6 +76,8 @@ impl Tracking {
         Self {
             declarations: Declarations::default(),
             objects: Objects::new(version),
+            leftovers: Leftovers::default(),
+            seeks_leftovers: false,
             queries: 0,
             compare_at: [Duration::ZERO; 3],
             no_stats: [false; 3],
@@ -97,8 +103,24 @@ impl Tracking {
             self.compare_at[flows] = self.compare_at[flows].min(soon);
         }
         self.declarations = new;
+        self.treat(self.leftovers);
         self.note_change();
         true
+    }
+
+    /// Adopts what becomes of leftovers, and looks for them if that has changed.
+    pub(crate) fn treat(&mut self, leftovers: Leftovers) {
+        self.objects.keeps_strays = self.declarations.revision == 0 && !leftovers.removes_flows;
+        if std::mem::replace(&mut self.leftovers, leftovers) != leftovers {
+            self.objects.keeps_rules = leftovers.keeps_rules;
+            self.objects.rules_seen_in.take_if(|_| !leftovers.keeps_rules);
+            (self.seeks_leftovers, self.compare_at[Kind::Flow as usize]) = (true, Duration::ZERO);
+            self.note_change();
+        }
+    }
+
+    pub(crate) fn has_foreign_rules(&self) -> bool {
+        self.objects.rules_seen_in.is_some()
     }
 
     /// Forgets what was known of the switch.
@@ -110,7 +132,8 @@ impl Tracking {
 
     #[inline]
     pub(crate) fn is_idle_at(&self, then: Duration) -> bool {
-        self.idle_until > then || self.declarations.revision == 0 && self.objects.is_empty()
+        self.idle_until > then
+            || self.declarations.revision == 0 && self.objects.is_empty() && !self.seeks_leftovers
     }
 
     /// Returns whether an object whose name begins so is being installed.
@@ -324,10 +347,14 @@ impl Tracker for Tracking {
         }
         self.no_stats[kind] = false;
         self.idle_until = Duration::ZERO;
+        if query.scope.is_wide() && !is_numbered {
+            self.objects.rules_seen_in.take_if(|seen_in| *seen_in != query.number);
+            self.seeks_leftovers = self.has_foreign_rules() || self.objects.has_strays();
+        }
         if query.scope.is_wide() {
             let by_size = COMPARE_EVERY_PER_OBJECT * query.objects as u32;
             let by_time = (now - query.asked_at) * SHARE;
-            let is_empty = self.objects.entries.is_empty();
+            let is_empty = self.objects.entries.is_empty() && !self.has_foreign_rules();
             let least = if is_numbered { COMPARE_NUMBERED_EVERY } else { COMPARE_EVERY };
             // Distance makes the reply for a few groups or meters slow, and costs the switch nothing.
             let by_time = if is_numbered { by_time.min(by_size * SHARE) } else { by_time };

@@ -207,3 +207,38 @@ fn length(message: &Message) -> usize {
     openflow::encode(Version::V1_3, Xid(1), message, &mut bytes).unwrap();
     bytes.len()
 }
+
+/// Returns a switch with these flows of another cluster, and an owner that has never declared anything.
+fn inherited(flows: &[(&str, u16)], leftovers: crate::Leftovers) -> Lab {
+    let mut lab = Lab::new();
+    lab.send_foreign(flows.iter().map(|&(name, priority)| {
+        Message::FlowMod(drops(1).with_priority(priority).with_cookie(cookie::of_names([name])[0]))
+    }));
+    lab.reconciler.treat(leftovers);
+    lab.pass(1);
+    lab
+}
+
+#[test]
+fn only_a_restored_cluster_removes_flows_where_it_has_declared_nothing() {
+    for removes_flows in [false, true] {
+        let lab =
+            inherited(&[("later", 59_999)], crate::Leftovers { keeps_rules: true, removes_flows });
+        assert_eq!(lab.flows().is_empty(), removes_flows);
+        assert!(!lab.reconciler.has_foreign_rules());
+    }
+}
+
+#[test]
+fn rules_of_another_cluster_stay_until_this_one_has_a_list() {
+    let flows = [("rule/5/54990/0", 54_990), ("rule/5/54999/0", 54_999), ("later", 7)];
+    let mut lab = inherited(&flows, crate::Leftovers { keeps_rules: true, removes_flows: false });
+    assert!(lab.reconciler.has_foreign_rules());
+    lab.declare_flows([telnet()]);
+    lab.pass(30);
+    assert_eq!(lab.flows(), ["5 in_port=1 -> 2", "54990 in_port=1 -> ", "54999 in_port=1 -> "]);
+    lab.reconciler.treat(crate::Leftovers::default());
+    lab.pass(1);
+    assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
+    assert!(!lab.reconciler.has_foreign_rules());
+}

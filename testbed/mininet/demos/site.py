@@ -92,7 +92,7 @@ class Site(Net):
             subprocess.run(["bash", "-ex", "-c", block], cwd=self.folder, env=environment, stdout=2, check=True)
 
     def assert_covered(self, wrong, *packet):
-        """A wrong section changes nothing; `export`, metrics and `why` know the right one."""
+        """A wrong section changes nothing; `export`, metrics, `why` and `flow list` know the right one."""
         exported = self.cluster.ask("export")
         assert self.service in exported["apps"] and "services/" not in json.dumps(exported), exported
         code, talk = self.try_apply({"switches": {"s1": {"flows": ["priority=7,udp,actions=drop"]}}, "apps": {self.service: wrong}})
@@ -100,6 +100,7 @@ class Site(Net):
         wait_until("the metrics", lambda: metric(self.cluster, 1, f'baton_app_objects{{app="{self.service}"}}') > 0)
         why = json.dumps(self.cluster.ask("why", *packet))
         assert f"services/{self.service}/" in why, why
+        assert f"services/{self.service}/" in json.dumps(self.cluster.ask("flow", "list", "--services"))
 
     def take_back(self):
         self.apply({"apps": {}}, "--prune")

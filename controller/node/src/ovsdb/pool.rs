@@ -97,6 +97,7 @@ impl Pool {
         let (id, has_tls) = (consensus.cluster(), self.node.security.switches().is_some());
         let mut cluster = Cluster { id, has_tls, ..Cluster::default() };
         consensus.read(|state| {
+            cluster.ancestors.clone_from(&state.lineage().ancestors);
             let managers = self.managers.lock();
             for (&id, node) in state.nodes() {
                 cluster.controllers.insert(id, Address::Known(node.addresses.openflow.clone()));

@@ -126,13 +126,14 @@ impl Io for Driver<'_> {
 
     fn declared(&mut self) -> Arc<Target> {
         let dpid = self.state.dpid;
-        let (declared, withdrawn, policy, entries, level) = self.read(|state| {
+        let (declared, withdrawn, policy, entries, level, is_restored) = self.read(|state| {
             (
                 state.declared().get(&dpid).cloned(),
                 state.withdrawn(dpid),
                 Arc::clone(state.policy()),
                 Arc::clone(state.entries()),
                 state.level(),
+                !state.lineage().ancestors.is_empty(),
             )
         });
         let (shared, config) = (&self.state.shared, &self.io.node.config);
@@ -148,6 +149,7 @@ impl Io for Driver<'_> {
             table: config.flow_tables.of(dpid),
             port_names,
             level,
+            is_restored,
             policy,
             entries,
             now: now.uptime,

@@ -107,6 +107,7 @@ impl Driver<'_> {
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, "reinstalling the missing table-miss flow");
             }
             SeatEvent::MissFlow(taken) => self.check_miss_flow(taken),
+            SeatEvent::ForeignRules(has_some) => self.check_foreign_rules(has_some),
             SeatEvent::Metered(is_metered) => metrics.metered(is_metered),
             SeatEvent::MeterChanged(change) => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, deed = ?change, "changed the packet-in meter")
@@ -133,6 +134,18 @@ impl Driver<'_> {
             code.name().map_or_else(|| code.to_string(), str::to_owned),
         );
         alarms.raise(switch, AlarmKind::MissFlowRefused, text);
+    }
+
+    fn check_foreign_rules(&self, has_some: bool) {
+        let (dpid, alarms) = (self.state.dpid, &self.io.node.alarms);
+        if !has_some {
+            return alarms.clear(&Subject::Switch(dpid), AlarmKind::ForeignRules);
+        }
+        let text = format!(
+            "it has access rules that this cluster has not declared, and they stay in force; next: apply a file with its \
+             rules, or lift them: echo 'switches: {{\"{dpid}\": {{rules: []}}}}' | baton apply -f -"
+        );
+        alarms.raise(Subject::Switch(dpid), AlarmKind::ForeignRules, text);
     }
 
     /// Logs changes in the switch's guarantees.

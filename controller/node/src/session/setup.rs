@@ -3,7 +3,7 @@
 use super::declared::unless_unchanged;
 use migration::ownership::Level;
 use network::Policy;
-use network::declared::{Kind, PortNames, Setup, State, Status, Target, UserFlows};
+use network::declared::{Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows};
 use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
 use std::sync::Arc;
@@ -26,6 +26,8 @@ pub(super) struct Inputs {
     pub(super) table: TableId,
     pub(super) port_names: Arc<PortNames>,
     pub(super) level: Level,
+    /// Whether the cluster was restored from a snapshot.
+    pub(super) is_restored: bool,
     pub(super) policy: Arc<Policy>,
     pub(super) entries: Arc<network::entries::Entries>,
     pub(super) now: Duration,
@@ -42,6 +44,7 @@ impl Builder {
             table,
             port_names,
             level,
+            is_restored,
             policy,
             entries,
             now,
@@ -50,6 +53,7 @@ impl Builder {
         let is_same = known.revision > 0
             && (known.policy.revision, known.is_open_vswitch, known.checks_addresses)
                 == (policy.revision, is_open_vswitch, checks_addresses)
+            && known.leftovers.removes_flows == is_restored
             && known.entries.revision == entries.revision
             && Arc::ptr_eq(&known.port_names, &port_names);
         if is_same && Arc::ptr_eq(&declared, &self.declared) {
@@ -59,11 +63,16 @@ impl Builder {
             UserFlows::of(&declared.flows),
             declared.vlans.digest() != self.declared.vlans.digest(),
         );
+        let has_pipeline = flat::Switch::has_pipeline(is_open_vswitch, version, has_guest);
         let setup = match is_same && !has_new_vlans && flows == known.flows {
             true => Arc::clone(known),
             false => Arc::new(Setup {
                 revision: known.revision + 1,
-                has_pipeline: flat::Switch::has_pipeline(is_open_vswitch, version, has_guest),
+                has_pipeline,
+                leftovers: Leftovers {
+                    keeps_rules: !has_pipeline && policy.list_of(dpid).is_none(),
+                    removes_flows: is_restored,
+                },
                 has_standard_copy: version >= Version::V1_5,
                 vlans_changed_at: (has_new_vlans && known.revision > 0)
                     .then_some(now)

@@ -9,6 +9,7 @@ use baton_proto::peer::{SessionRequest, SwitchQuestion};
 use migration::NodeId;
 use migration::ownership::Refusal;
 use network::declared::Spec;
+use network::pipeline::{Stage, name_of};
 use openflow::{
     Dpid, FlowStats, FlowStatsRequest, GroupId, MeterId, MultipartReplyBody, MultipartRequestBody,
     PortNo, QueueId, QueueRequest, Version,
@@ -25,7 +26,11 @@ impl Operations {
     ) -> Result<proto::DumpSwitchReply, Status> {
         let dpid: Dpid = parse(&request.dpid)?;
         let answer = self.ask_switch(dpid, body_of(&request.what)?).await?;
-        let owners = self.owners();
+        let flows = answer.iter().flat_map(|part| match part {
+            MultipartReplyBody::Flow(flows) => &flows[..],
+            _ => &[],
+        });
+        let owners = self.owners_at(dpid, Vec::from_iter(flows)).await;
         let rows =
             offload(move || answer.iter().flat_map(|it| rows(it, &owners)).collect()).await?;
         Ok(proto::DumpSwitchReply { answered_by: self.node.id.0, dpid: dpid.to_string(), rows })
@@ -133,6 +138,10 @@ fn rows(part: &MultipartReplyBody, owners: &Owners) -> Vec<proto::Counted> {
             proto::Counted {
                 whose: owners.whose(it).to_owned(),
                 application: owners.application(it).unwrap_or_default().to_owned(),
+                entry: Stage::of(it.cookie)
+                    .and_then(|_| name_of(&it.instructions))
+                    .unwrap_or_default()
+                    .to_owned(),
                 name: spec.usual_name(),
                 cookie: format!("{:#x}", it.cookie),
                 ..row(spec.text(), ["packets", "bytes", "seconds"], counts)

@@ -69,10 +69,13 @@ impl Operations {
 
     /// Returns the flows of other programs, by the names that they would have if they were declared.
     async fn foreign_flows(&self, dpid: Dpid) -> Result<BTreeMap<String, FlowStats>, Status> {
-        let (flows, owners) = (self.flows(dpid).await?.into_iter(), self.owners());
+        let flows = self.flows(dpid).await?;
+        let owners = self.owners_at(dpid, Vec::from_iter(&flows)).await;
         let named = |flow: FlowStats| (Spec::reported(&flow).usual_name(), flow);
-        offload(move || flows.filter(|flow| owners.whose(flow) == FOREIGN).map(named).collect())
-            .await
+        offload(move || {
+            flows.into_iter().filter(|flow| owners.whose(flow) == FOREIGN).map(named).collect()
+        })
+        .await
     }
 
     /// Deletes flows through the owner of a switch.

@@ -1,27 +1,68 @@
 //! Names the owner of a flow for operators.
 
 use super::Operations;
+use migration::ownership::ObjectKind;
 use migration::seat::Marker;
-use openflow::FlowStats;
-use std::collections::BTreeMap;
-use tables::{Owner, cookie};
+use openflow::{Dpid, FlowStats};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tables::{Owner, cookie, is_place_of_rule};
+use tokio::time::timeout;
 
-/// The applications of this node's chain, by cookie.
+/// What tells the owner of a flow, besides its cookie's prefix.
 #[derive(Debug)]
-pub(super) struct Owners(BTreeMap<u64, String>);
+pub(super) struct Owners {
+    /// The applications of this node's chain, by cookie.
+    applications: BTreeMap<u64, String>,
+    /// The cookies of declared flows that no declaration of this cluster has.
+    undeclared: BTreeSet<u64>,
+}
 
 /// The owner of the flows that `flow adopt` and `flow remove` may take.
 pub(super) const FOREIGN: &str = "foreign";
+/// Without a majority, a dump waits this long, and then uses what its node knows.
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(1);
 
 impl Operations {
     pub(super) fn owners(&self) -> Owners {
         Owners::of(self.node.registry.apps.names())
     }
+
+    /// Does the same for the flows of a switch, which may have some that another cluster has declared.
+    pub(super) async fn owners_at(&self, dpid: Dpid, flows: Vec<&FlowStats>) -> Owners {
+        let mut undeclared = self.undeclared(dpid, &flows);
+        // The switch's owner may be ahead of this node.
+        if !undeclared.is_empty() && timeout(CATCH_UP_WITHIN, self.catch_up()).await.is_ok() {
+            undeclared = self.undeclared(dpid, &flows);
+        }
+        Owners { undeclared, ..self.owners() }
+    }
+
+    fn undeclared(&self, dpid: Dpid, flows: &[&FlowStats]) -> BTreeSet<u64> {
+        let (declared, has_rules) = self.node.consensus.read(|state| {
+            (state.declared().get(&dpid).cloned(), state.policy().list_of(dpid).is_some())
+        });
+        let others = flows
+            .iter()
+            .filter(|flow| !(has_rules && is_place_of_rule(flow.table_id, flow.priority)));
+        let mut cookies = BTreeSet::from_iter(
+            others.map(|flow| flow.cookie).filter(|it| cookie::is_declared(*it)),
+        );
+        if let Some(declared) = declared.filter(|_| !cookies.is_empty()) {
+            let keys = declared.objects.keys().filter(|(kind, _)| *kind == ObjectKind::Flow);
+            for cookie in cookie::of_names(keys.map(|(_, name)| name.as_str())) {
+                cookies.remove(&cookie);
+            }
+        }
+        cookies
+    }
 }
 
 impl Owners {
     fn of<'a>(applications: impl Iterator<Item = &'a str>) -> Self {
-        Self(applications.map(|name| (cookie::of_app(name), name.to_owned())).collect())
+        let applications =
+            applications.map(|name| (cookie::of_app(name), name.to_owned())).collect();
+        Self { applications, undeclared: BTreeSet::new() }
     }
 
     /// Returns who keeps a flow. Nobody keeps those of an application that has left the chain.
@@ -30,6 +71,7 @@ impl Owners {
             // Its cookie is random.
             _ if Marker::is_flow(&flow.fields, flow.hard_timeout) => "baton",
             Owner::Forwarding | Owner::Meter | Owner::Pipeline(_) | Owner::Cursor => "baton",
+            Owner::Declared if self.undeclared.contains(&flow.cookie) => FOREIGN,
             Owner::Declared => "declared",
             Owner::Application if self.application(flow).is_some() => "application",
             Owner::Application | Owner::Foreign => FOREIGN,
@@ -38,6 +80,6 @@ impl Owners {
 
     /// Returns the name of the application in the chain that has added a flow.
     pub(super) fn application(&self, flow: &FlowStats) -> Option<&str> {
-        self.0.get(&flow.cookie).map(String::as_str)
+        self.applications.get(&flow.cookie).map(String::as_str)
     }
 }

@@ -85,11 +85,15 @@ pub(in crate::cli) enum ObjectVerb {
     #[command(after_help = "Examples:
   baton flow list
   baton flow list s1 -o wide
+  baton flow list --services
   baton group list s1 -o json")]
     List {
         /// Only this switch: name of its bridge, like s1, or datapath id in hexadecimal
         #[arg(value_parser = switch)]
         dpid: Option<Switch>,
+        /// For flows: also ask the switches for those of services
+        #[arg(long)]
+        services: bool,
         #[command(flatten)]
         view: View,
     },

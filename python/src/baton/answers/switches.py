@@ -191,6 +191,8 @@ class Counted(Answer):
     """Of a flow, in hexadecimal."""
     application: str
     """Of an application's flow: the name of the application."""
+    entry: str = ""
+    """Of a service's flow: the name of its entry, like services/addresses/web."""
 
 
 class RoundTrip(Answer):
