@@ -254,7 +254,7 @@ fn write(app: &str, key: &str, value: &str) -> AppWrite {
 }
 
 /// A service whose first plan lets the test act between the lock and the first step.
-struct Pause(Mutex<Option<(tokio::sync::oneshot::Sender<()>, std::sync::mpsc::Receiver<()>)>>);
+struct Pause(Mutex<Option<(oneshot::Sender<()>, std::sync::mpsc::Receiver<()>)>>);
 
 impl Service for Pause {
     fn plan(&self, _: &Network, _: &mut Plan) -> Outcome {
@@ -269,7 +269,7 @@ impl Service for Pause {
 #[tokio::test]
 async fn an_apply_that_has_lost_its_lock_changes_nothing() {
     let (mut bench, mut registry) = (Bench::with_switch().await, Registry::default());
-    let (reached, resume) = (tokio::sync::oneshot::channel(), std::sync::mpsc::channel());
+    let (reached, resume) = (oneshot::channel(), std::sync::mpsc::channel());
     let pause = Pause(Mutex::new(Some((reached.0, resume.1))));
     registry.apps.extensions.services.push(("pause".to_owned(), Arc::new(pause)));
     bench.restart_port(Node { registry: Arc::new(registry), ..bench.node.clone() }).await;
@@ -293,8 +293,7 @@ async fn an_apply_that_has_lost_its_lock_changes_nothing() {
 fn a_full_state_has_room_for_the_lock_alone() {
     let mut state = Ownership::default();
     let mut accepts = |op| {
-        let command =
-            migration::ownership::Command { actor: String::new(), at_ms: 0, origin: None, op };
+        let command = Command { actor: String::new(), at_ms: 0, origin: None, op };
         state.apply(command).result.is_ok()
     };
     let set = |app, key: &str, value: &str| Op::SetApp {
