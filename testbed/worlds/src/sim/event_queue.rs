@@ -13,19 +13,24 @@ pub(super) struct EventQueue<T> {
     heap: BinaryHeap<Entry<T>>,
     entered: u64,
     now: Micros,
+    /// The turn of what was last taken out.
+    turn: Turn,
 }
+
+/// When something was first due, and its number.
+type Turn = (Micros, u64);
 
 #[derive(Debug)]
 struct Entry<T> {
     at: Micros,
-    number: u64,
+    turn: Turn,
     what: T,
 }
 
 impl<T> EventQueue<T> {
     /// Returns an empty queue at `now`.
     pub(super) fn new(now: Micros) -> Self {
-        Self { heap: BinaryHeap::new(), entered: 0, now }
+        Self { heap: BinaryHeap::new(), entered: 0, now, turn: (now, 0) }
     }
 
     /// Returns the time.
@@ -37,7 +42,12 @@ impl<T> EventQueue<T> {
     pub(super) fn at(&mut self, at: Micros, what: T) {
         self.entered += 1;
         let at = at.max(self.now);
-        self.heap.push(Entry { at, number: self.entered, what });
+        self.heap.push(Entry { at, turn: (at, self.entered), what });
+    }
+
+    /// Enters again what was last taken out. It stays before all that was first due later, however often it is put off.
+    pub(super) fn put_off(&mut self, at: Micros, what: T) {
+        self.heap.push(Entry { at, turn: self.turn, what });
     }
 
     /// Enters what is to happen in `delay`.
@@ -48,14 +58,14 @@ impl<T> EventQueue<T> {
     /// Takes out what is next, and lets time pass until then.
     pub(super) fn next(&mut self) -> Option<T> {
         let entry = self.heap.pop()?;
-        self.now = entry.at;
+        (self.now, self.turn) = (entry.at, entry.turn);
         Some(entry.what)
     }
 }
 
 impl<T> Ord for Entry<T> {
     fn cmp(&self, other: &Self) -> Ordering {
-        (other.at, other.number).cmp(&(self.at, self.number))
+        (other.at, other.turn).cmp(&(self.at, self.turn))
     }
 }
 

@@ -317,7 +317,7 @@ impl World {
         if let Some(node) = self.process_of(&event) {
             let paused_until = self.node(node).paused_until;
             if paused_until > now {
-                return self.queue.at(paused_until, event);
+                return self.queue.put_off(paused_until, event);
             }
         }
         match event {
