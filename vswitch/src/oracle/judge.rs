@@ -122,6 +122,16 @@ impl Case {
         failed(&self.failures(), span).count() > self.promise.standbys
     }
 
+    /// Returns whether `life` began before a new switch had all its standbys, and each recipient of that time has failed within it.
+    /// A mode is "in force only after each standby has received a checkpoint".
+    pub fn precedes_cover(&self, history: &History, life: Span) -> bool {
+        let is_covered = |(_, it): &(u64, &Packet)| it.recipients.count() > self.promise.standbys;
+        let covered_from = history.packets().find(is_covered).map_or(0, |(number, _)| number);
+        let number = history.first_after(life.from).checked_sub(1).filter(|it| *it < covered_from);
+        let packet = number.and_then(|number| history.get(number));
+        packet.is_some_and(|it| !it.recipients.outlive(failed(&self.failures(), life)))
+    }
+
     /// Returns whether a node may have had to keep more packet-ins within `life` than its limit allows. It also keeps those whose
     /// answers no checkpoint has confirmed yet.
     pub fn exceeds_limit(&self, history: &History, life: Span) -> bool {
@@ -199,6 +209,7 @@ impl Judge<'_> {
             Some(node) if !self.case.exceeds_limit(self.history, life) => {
                 Err(Wrong::LostByHolder(node))
             }
+            None if self.case.precedes_cover(self.history, life) => self.check_report(life),
             _ => self.check_gap(life, Wrong::Lost),
         }
     }

@@ -52,6 +52,20 @@ fn a_loss_needs_the_failure_of_every_holder_in_its_own_time_and_a_report() {
 }
 
 #[test]
+fn standbys_cover_nothing_before_they_have_first_followed() {
+    let (mut lossy, crash) = (history(&[1], 60..100), case(Mode::AtLeastOnce, &[]));
+    let covered = lossy.raise(100, (1..=3).collect());
+    lossy.answer(covered, Answer { at: TAKE_OVER, by: 2 });
+    assert_eq!(judge(&crash, &lossy), []);
+    assert_eq!(
+        judge(&Case { reports: vec![], ..crash.clone() }, &lossy),
+        [(Wrong::Unreported, 10)]
+    );
+    lossy.raise(101, (1..=1).collect());
+    assert_eq!(judge(&crash, &lossy), [(Wrong::Lost, 1)]);
+}
+
+#[test]
 fn no_node_recovers_while_the_log_stands_still() {
     let harms = [(Forgets(2), 0..5), (Forgets(3), 0..5), (StopsLog, 10..60)];
     let lossy = history(&[1], 60..100);

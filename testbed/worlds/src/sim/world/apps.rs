@@ -109,7 +109,9 @@ impl World {
             let answers = history.packets().filter_map(|(_, packet)| Some(packet.first?.at));
             let served_at = answers.filter(|at| *at < report.from).max().unwrap_or(report.from);
             let span = waiting.unwrap_or(Span { from: served_at, ..**report });
-            case.exceeds_cover(span) || case.exceeds_limit(history, span)
+            case.exceeds_cover(span)
+                || case.exceeds_limit(history, span)
+                || case.precedes_cover(history, span)
         };
         let first = if self.scenario.delivery == Delivery::BestEffort && !self.is_faultless() {
             trial
