@@ -30,6 +30,8 @@ pub(super) struct Move {
 
 /// "A late packet-out is passed on for at least 3 s".
 const LATE_FOR: Micros = 3_000_000;
+/// The nodes "need about half a second after a move to learn that no answer is left".
+const SETTLES_IN: Micros = 500_000;
 /// The time after a failure in which its gap must be reported: 3 s of silence, and a few ticks.
 const REPORTED_WITHIN: Micros = 4_000_000;
 
@@ -74,7 +76,10 @@ impl GuestDelivery {
         let Some(first) = self.move_after(node, from) else { return Some(wrong) };
         let mut way = Span { from, until: first.span.until.saturating_add(LATE_FOR) };
         // An answer waits while the switch moves on.
-        way.until = self.moves_in(way).map(|next| next.span.until).fold(way.until, Micros::max);
+        way.until = self
+            .moves_in(way)
+            .map(|next| next.span.until.saturating_add(SETTLES_IN))
+            .fold(way.until, Micros::max);
         let Some(failed_until) =
             self.faults_in(case, number, way, Wrong::Lost).map(|(_, at)| at.until).max()
         else {
@@ -120,7 +125,14 @@ impl GuestDelivery {
                 return true;
             }
             let is_gap = || case.exceeds_cover(life) && is_reported(case, life);
-            if !charge(&mut charged, causes().collect(), &mut BTreeSet::new()) && !is_gap() {
+            // No replay has taken part: a guest that has hung answers its copy too.
+            let is_copy = self.queued(number).count() == 1
+                && history.get(number).is_some_and(|packet| packet.repeats.len() == 1)
+                && self.is_late(number, repeat);
+            if !is_copy
+                && !charge(&mut charged, causes().collect(), &mut BTreeSet::new())
+                && !is_gap()
+            {
                 found.entry(Wrong::RepeatedBeyondLimit).or_default().push(number);
             }
             false

@@ -19,6 +19,8 @@ use vswitch::oracle::Span;
 pub(in crate::sim) struct GuestWatch {
     /// The nodes whose guests were given each packet-in to answer.
     given: BTreeMap<u64, Vec<NodeId>>,
+    /// The packet-ins that an owner gave to its guest before it had told the log that it can serve.
+    early: BTreeSet<u64>,
     /// When each node's guest has last connected.
     connected_at: BTreeMap<NodeId, Micros>,
     /// When guests have not served after a fault.
@@ -86,13 +88,17 @@ impl World {
 
     /// Records what happens to the guest of `node`.
     pub(super) fn book_guest(&mut self, switch: usize, node: NodeId, event: GuestEvent) {
+        let serves = self.log.truth.can_serve(node, self.switches[switch].dpid());
         let (now, guests) = (self.queue.now(), &mut self.switches[switch].guests);
         match event {
             GuestEvent::Connected => _ = guests.connected_at.insert(node, now),
             GuestEvent::Queued(number) => {
                 guests.delivery.queued.entry(number).or_default().push((node, now))
             }
-            GuestEvent::Given(number) => guests.given.entry(number).or_default().push(node),
+            GuestEvent::Given(number) => {
+                guests.given.entry(number).or_default().push(node);
+                guests.early.extend((!serves).then_some(number));
+            }
         }
         self.trace.say(now, || {
             let what = match event {
@@ -138,7 +144,7 @@ impl World {
 
     /// Returns whether the guest of `node` may start anew. If "no guest served the switch when its guest connected", a node sends
     /// "all that its guest has written, as if it were connected directly". That ends with another guest's first answer.
-    /// A guest that has hung answers again before it serves.
+    /// A guest that has hung, or has just connected, answers before it serves.
     fn is_direct(&self, switch: usize, node: NodeId) -> bool {
         let Switch { ledger, guests, .. } = &self.switches[switch];
         let is_answered =
@@ -152,7 +158,9 @@ impl World {
                         .any(|(failed, span)| failed == other && span.overlaps(Span::at(at)))
             };
             let mut since = guests.given.range(ledger.history.first_after(at)..);
-            !since.any(|(&number, nodes)| nodes.iter().all(serves) && is_answered(number))
+            !since.any(|(&number, nodes)| {
+                nodes.iter().all(serves) && is_answered(number) && !guests.early.contains(&number)
+            })
         })
     }
 
