@@ -199,6 +199,20 @@ async fn a_switch_that_sends_slaves_nothing_gets_no_promise_from_five_nodes() {
     move_and_crash_without_copies(5).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_switch_that_stops_sending_copies_loses_its_promise() {
+    let lab = start_odd(Quirks::default(), Version::V1_3, "").await;
+    let is = |mode| move |shown: &Value| shown["delivery"]["in_force"] == mode;
+    until_json(&lab.cluster, "switch show s1", "the promise", is("at-least-once")).await;
+    let switch = &lab.switches[0];
+    switch.withhold_packet_ins_from_slaves();
+    until_json(&lab.cluster, "switch show s1", "its end", is("best-effort")).await;
+
+    let owner = lab.owner(switch).await.unwrap();
+    assert_eq!(gaps_without_promise(&lab.cluster, owner).await, 0, "nothing is lost so far");
+}
+
 /// Moves a switch like BOFUSS to every node, so that each has had packet-ins, and kills its owner.
 async fn move_and_crash_without_copies(nodes: u64) {
     let mut lab = Lab::new(prepare_cluster(Options { nodes, ..long_leases() }).await);

@@ -1,8 +1,9 @@
 //! Whether a session's copies can be trusted. Some switches accept the masks, and still send a slave no packet-ins.
 
 use super::Checkpoints;
-use crate::seat::Io;
+use crate::MigrationId;
 use crate::seat::cx::Cx;
+use crate::seat::{Body, Io};
 use openflow::Role;
 use serde::{Deserialize, Serialize};
 
@@ -27,15 +28,28 @@ pub(super) struct Evidence {
     slave_until: u64,
     /// The looks in a row at which it has waited for such a checkpoint in vain.
     silent_looks: u8,
+    /// The last entry of the stream at the last look, and the looks in a row that have found no later one.
+    quiet: (u64, u32),
 }
 
 /// Looks after which the switch is taken to send a slave no checkpoints. The owner is asked for one at each.
 const MAX_SILENT_LOOKS: u8 = 3;
+/// Looks without any copy after which a standby asks for a checkpoint. The switch may be idle, or may have stopped sending copies.
+const MAX_QUIET_LOOKS: u32 = 5;
 
 impl Evidence {
     pub(super) fn note_checkpoint(&mut self) {
         self.has_checkpoint |= self.is_slave;
         self.silent_looks = 0;
+    }
+
+    /// Counts a look at a stream that ends with entry `last`; returns whether the proof is to be renewed.
+    fn age(&mut self, last: u64, slowness: u32) -> bool {
+        let looks = if last == self.quiet.0 { self.quiet.1 + 1 } else { 0 };
+        self.quiet = (last, looks);
+        let vain_looks = looks.checked_sub(MAX_QUIET_LOOKS * slowness);
+        self.has_checkpoint &= vain_looks < Some(MAX_SILENT_LOOKS.into());
+        vain_looks.is_some()
     }
 
     /// Returns whether waiting for a checkpoint is of no use.
@@ -84,7 +98,13 @@ impl Checkpoints {
         let (log, follows) = (&cx.view.log, self.is_on() && self.has_feed());
         let evidence = &mut self.evidence;
         let owner_works = log.is_served && log.running.is_none() && cx.out.has_lease();
-        if follows && owner_works && evidence.is_slave && !evidence.has_checkpoint {
+        let expects_copies = follows && owner_works && evidence.is_slave;
+        if expects_copies && evidence.has_checkpoint {
+            let is_old = evidence.age(self.copies.last_number(), log.slowness());
+            if let Some(owner) = log.owner.filter(|owner| is_old && *owner != cx.out.me()) {
+                cx.tell(owner, MigrationId::default(), Body::WantCheckpoint);
+            }
+        } else if expects_copies {
             evidence.silent_looks = MAX_SILENT_LOOKS.min(evidence.silent_looks + 1);
             if evidence.is_hopeless() {
                 self.copies.reset();
