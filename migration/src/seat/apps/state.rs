@@ -141,13 +141,14 @@ impl Apps {
         {
             self.peers.search = None;
             (self.leads, self.owes_entry, self.awaited) = (true, true, None);
-            if self.replica.version().is_none() && !cx.view.stood_by {
+            if !self.replica.is_current() && !cx.view.stood_by {
                 self.replica.count_from(cx.out.unix_us());
             }
-            // An owner whose session begins anew has missed nothing.
+            // An owner whose session begins anew has missed nothing, unless it goes on from another node's position.
             let (is_lost, was_current) =
                 (self.replica.version().is_none(), self.replica.lead(log.token));
-            is_stale = !was_current && cx.view.stood_by && log.token != Token(1);
+            is_stale = !was_current
+                && (cx.view.has_continued || (cx.view.stood_by && log.token != Token(1)));
             self.open_desks(cx);
             self.open_ledger(
                 cx,
