@@ -25,6 +25,8 @@ pub struct Copies<P> {
     bytes: usize,
     /// The last position that a checkpoint has confirmed and that is not among the entries.
     unknown: Option<Position>,
+    /// The last checkpoint that came before the stream was known to have no hole, and the entries before it.
+    early: Option<(Name, usize)>,
     limit: Limit,
 }
 
@@ -49,6 +51,10 @@ pub(crate) struct Excerpt<P> {
 impl<P> Excerpt<P> {
     pub(crate) fn packets(&self) -> usize {
         self.entries.iter().filter(|(_, packet)| packet.is_some()).count()
+    }
+
+    pub(crate) fn has_position(&self) -> bool {
+        self.answered != Position::NONE
     }
 
     /// Converts each packet-in; returns nothing if one fails.
@@ -80,6 +86,7 @@ impl<P> Copies<P> {
             packets: 0,
             bytes: 0,
             unknown: None,
+            early: None,
             limit,
         }
     }
@@ -129,6 +136,11 @@ impl<P> Copies<P> {
     /// Counts a checkpoint.
     pub fn stamp_checkpoint(&mut self, name: Name) -> Stamp {
         *self.head.insert(Stamp { number: self.last_number() + 1, position: Position::at(name) })
+    }
+
+    /// Takes in a checkpoint that gives no position yet. A take-over may still ask for the copies before it.
+    pub(crate) fn note_early_checkpoint(&mut self, name: Name) {
+        self.early = Some((name, self.queue.len())).filter(|(_, count)| *count > 0);
     }
 
     /// Keeps the newest entry, which this node does not answer now.
@@ -296,6 +308,12 @@ impl<P> Copies<P> {
 
     /// Returns all copies up to checkpoint `last`, whether they are in step or not.
     pub(crate) fn up_to(&self, last: Name) -> Option<Excerpt<&P>> {
+        if let Some((_, count)) = self.early.filter(|it| it.0 == last && self.answered.is_none()) {
+            let packets =
+                self.queue.iter().take(count).map(|(it, packet, _)| (it.position, packet.as_ref()));
+            let entries = packets.chain([(Position::at(last), None)]).collect();
+            return Some(Excerpt { answered: Position::NONE, entries });
+        }
         let answered = self.answered.map_or(Position::NONE, |stamp| stamp.position);
         let entries = self.queue.range(..=self.place_of(Position::at(last))?);
         let entries = entries.map(|(stamp, packet, _)| (stamp.position, packet.as_ref()));

@@ -246,9 +246,7 @@ impl<A: App> Seat<A> {
     /// Returns whose guest may change the switch, as of the last look at the clock.
     pub fn say(&self, out: &impl Io) -> Writer {
         // The switch does not fence an `EQUAL` node, so its writes must end well before the log hears that it leaves.
-        let is_leaving = self.guest.is_behind
-            && self.view.status.role == openflow::Role::Equal
-            && self.view.log.is_served;
+        let is_leaving = self.guest.is_behind && self.view.is_unfenced() && self.view.log.is_served;
         match Writer::of(out, self.gate.mode(), &self.view.log) {
             Writer::Ours if is_leaving => Writer::Undecided,
             // A source's new session has answered nothing, and its new guest must not take itself for the first.

@@ -7,6 +7,7 @@ use super::requests::Request;
 use super::view::LogView;
 use super::{Guarantees, Io, Refused, SeatEvent};
 use crate::Token;
+use crate::gate::Mode;
 use crate::reconcile::{self, Event, Reconciler};
 use openflow::channel::SwitchInfo;
 use openflow::{ErrorCode, Message, Role, RoleRequest, Version};
@@ -125,9 +126,11 @@ impl Roles {
     /// The switch agrees with the log about this node's role, or has none to give.
     fn settle(&mut self, cx: &mut Cx<'_, impl Io>, role: Role) -> Option<Change> {
         let (log, me) = (&cx.view.log, cx.out.me());
-        let owners_role = if log.equals.contains(&me) { Role::Equal } else { Role::Master };
+        let owners_role = if log.is_equal { Role::Equal } else { Role::Master };
         let owns = role == owners_role && log.owner == Some(me);
-        if !owns || cx.gate.is_open() || cx.gate.is_suspended() {
+        // An owner that holds back behind an early marker takes nothing over.
+        let awaits_move = cx.gate.mode() == Mode::Shadow && cx.gate.marker_waits();
+        if !owns || awaits_move || cx.gate.is_open() || cx.gate.is_suspended() {
             return None;
         }
         cx.out.look_at_clock();

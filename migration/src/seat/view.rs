@@ -8,8 +8,7 @@ use crate::{MigrationId, NodeId, Token};
 use network::declared::Target;
 use network::{Context, Directory, Keyring, PortTable, Topology};
 use openflow::channel::SwitchInfo;
-use openflow::{Dpid, GenerationId, Version};
-use std::collections::BTreeSet;
+use openflow::{Dpid, GenerationId, Role, Version};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -46,8 +45,8 @@ pub(super) struct LogView {
     pub(super) has_one_node: bool,
     /// How many switches the cluster has.
     pub(super) switches: usize,
-    /// Nodes that are to be `EQUAL`.
-    pub(super) equals: BTreeSet<NodeId>,
+    /// Whether this node is to be `EQUAL`.
+    pub(super) is_equal: bool,
     /// Nodes that are up, and follow the switch's packet-ins and state.
     pub(super) followers: Vec<NodeId>,
     /// Nodes that are in step with the owner.
@@ -109,6 +108,11 @@ impl View {
         }
     }
 
+    /// Returns whether this node is `EQUAL`, or may have asked for that. A new master does not fence it then.
+    pub(super) fn is_unfenced(&self) -> bool {
+        self.status.role == Role::Equal || self.log.is_equal
+    }
+
     /// Changes the status, and publishes it if it differs.
     pub(super) fn show(&mut self, out: &mut impl Io, change: impl FnOnce(&mut SwitchStatus)) {
         let before = self.status;
@@ -168,7 +172,7 @@ impl LogView {
             switches: state.switches().len(),
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
-            equals: switch.map(|switch| switch.equals.clone()).unwrap_or_default(),
+            is_equal: switch.is_some_and(|switch| switch.equals.contains(&me)),
             followers: up.map(|(id, _)| *id).filter(|node| state.follows(*node, dpid)).collect(),
             standbys: switch.map(|switch| switch.standbys.clone()).unwrap_or_default(),
             follows: state.follows(me, dpid),

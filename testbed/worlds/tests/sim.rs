@@ -141,6 +141,23 @@ fn refused_and_unconfirmed_answers_keep_the_promises() {
         (&exact, Workload::Apps, &[3_030_112, 3_030_306, 3_030_943]),
         (&everyday, Workload::Guest, &[3_020_195, 3_020_308, 4_020_609, 4_020_952, 5_022_497]),
         (&crashes, Workload::Guest, &[3_090_119, 5_092_805]),
+        (&Scenario::default(), Workload::Answers, &[8_110_231, 8_110_323]),
+        (&everyday, Workload::Answers, &[8_077_740, 8_079_052, 8_079_216]),
+        (&Scenario { everyday: true, ..exact.clone() }, Workload::Answers, &[8_062_434]),
+        (
+            &Scenario { faults: 4, overload: false, ..exact.clone() },
+            Workload::Answers,
+            &[6_160_478],
+        ),
+        (&crashes, Workload::Apps, &[8_123_216, 8_128_583, 8_129_464]),
+        (&everyday, Workload::Apps, &[8_010_256, 8_010_610, 8_017_782, 9_010_311, 10_014_678]),
+        (&exact, Workload::Apps, &[8_031_024, 8_032_682, 8_033_638, 9_031_723]),
+        (
+            &Scenario { delivery: Delivery::ExactlyOnce, ..everyday.clone() },
+            Workload::Apps,
+            &[9_140_633, 9_141_512],
+        ),
+        (&everyday, Workload::Guest, &[8_029_317, 8_029_543, 10_020_723]),
     ] {
         for &seed in seeds {
             let scenario = Scenario { seed, workload, ..scenario.clone() };

@@ -3,7 +3,6 @@
 use super::{Checkpoints, Packed};
 use crate::delivery::{Checkpoint, Name};
 use crate::seat::packets::Held;
-use openflow::Message;
 use std::collections::VecDeque;
 
 impl Checkpoints {
@@ -29,14 +28,6 @@ impl Checkpoints {
     /// Stops keeping them; returns whether the unconfirmed ones count as unanswered again, because they `are_refused`.
     pub(crate) fn end_keeping(&mut self, are_refused: bool) -> bool {
         self.copies.end_keeping(are_refused)
-    }
-
-    /// Counts the answers that the switch has `refused` the source as this node's own, because it sends them again.
-    pub(crate) fn adopt_answers(&mut self, refused: &[Message]) {
-        let last = refused.iter().rev().find_map(|it| Checkpoint::sent_by(it)?.0.answered);
-        if let Some(position) = last.filter(|_| !self.has_own_position()) {
-            self.copies.answer_up_to(position);
-        }
     }
 
     /// Makes the source's backlog at the front of `released` a part of this node's stream, so that its checkpoints can name those

@@ -28,6 +28,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Gathering {
     checkpoint: Name,
     needs_state: bool,
+    /// The source that has handed over its refused answers. Its copies begin right after those.
+    keeper: Option<NodeId>,
     /// The nodes that have answered.
     done: BTreeSet<NodeId>,
     pieces: BTreeMap<NodeId, Assembly>,
@@ -51,9 +53,22 @@ pub(crate) struct Offer<P> {
 type Rank = (Certainty, bool, usize);
 
 impl Gathering {
-    pub(super) fn new(checkpoint: Name, needs_state: bool, own: Rank) -> Self {
+    pub(super) fn new(
+        checkpoint: Name,
+        needs_state: bool,
+        keeper: Option<NodeId>,
+        own: Rank,
+    ) -> Self {
         let (done, pieces) = Default::default();
-        Self { checkpoint, needs_state, done, pieces, has_progressed: false, best: (own, None) }
+        Self {
+            checkpoint,
+            needs_state,
+            keeper,
+            done,
+            pieces,
+            has_progressed: false,
+            best: (own, None),
+        }
     }
 
     /// Returns whether no better offer can be expected. A node that the log has lost is not waited for.
@@ -79,7 +94,7 @@ impl Gathering {
         let offer = piece.map(|it| self.pieces.entry(from).or_default().add::<Offer<Vec<u8>>>(it));
         match offer {
             Some(None) => return self.has_progressed = true,
-            Some(Some(offer)) => self.consider(offer),
+            Some(Some(offer)) => self.consider(from, offer),
             None => {}
         }
         self.done.insert(from);
@@ -89,8 +104,12 @@ impl Gathering {
         self.best.1
     }
 
-    fn consider(&mut self, Offer { certainty, copies, has_cursor, state }: Offer<Vec<u8>>) {
-        let rank = rank(certainty, !self.needs_state || !state.is_empty(), copies.packets());
+    fn consider(&mut self, from: NodeId, offer: Offer<Vec<u8>>) {
+        let Offer { certainty, copies, has_cursor, state } = offer;
+        let is_exact =
+            certainty == Certainty::Unknown && self.keeper == Some(from) && copies.has_position();
+        let packets = if is_exact { usize::MAX } else { copies.packets() };
+        let rank = rank(certainty, !self.needs_state || !state.is_empty(), packets);
         if let Some(copies) = copies.try_map(decode).filter(|_| rank > self.best.0) {
             self.best = (rank, Some(Offer { certainty, copies, has_cursor, state }));
         }

@@ -7,6 +7,7 @@ mod gather;
 mod given;
 mod masks;
 mod packed;
+mod refused;
 mod replay;
 
 pub use catch_up::CopiesNote;
@@ -76,6 +77,8 @@ pub(super) struct Checkpoints {
     /// The last migration that this node has ended with a replay.
     replayed_in: Option<MigrationId>,
     given: Given,
+    /// Refused commands that no other owner is known to have made up for.
+    left: Vec<Message>,
 }
 
 /// What must follow a checkpoint that has come in.
@@ -113,6 +116,14 @@ pub(super) fn pause(switches: usize) -> Duration {
     (PAUSE.0 * switches as u32).clamp(TICK_EVERY, PAUSE.1)
 }
 
+/// Commits the open bundle, with the cursor at its last answer.
+fn commit(cx: &mut Cx<'_, impl Io>, answered: Option<Position>) {
+    if let Some(position) = answered {
+        cx.out.send(&cx.exit.bundles.add(cursor::write(position, cx.exit.table)));
+    }
+    cx.exit.bundles.commit(|commit| cx.out.send(commit));
+}
+
 impl Checkpoints {
     pub(super) fn new(limit: Limit, first: Name, is_catching_up: bool, info: &SwitchInfo) -> Self {
         Self {
@@ -140,6 +151,7 @@ impl Checkpoints {
             recovery: None,
             replayed_in: None,
             given: Given::default(),
+            left: Vec::new(),
         }
     }
 
@@ -237,7 +249,7 @@ impl Checkpoints {
     /// Drops the copies, and tells the switch whether to send further ones.
     fn forget_stream(&mut self, cx: &mut Cx<'_, impl Io>) {
         self.copies.reset();
-        (self.asked, self.given) = (None, Given::default());
+        (self.asked, self.given, self.left) = Default::default();
         cx.out.send(&self.async_masks(cx.out, cx.exit));
     }
 
@@ -318,7 +330,7 @@ impl Checkpoints {
         for piece in entry {
             let message = self.next_checkpoint(out).carrying(&piece.encode());
             if is_bundled {
-                out.send(&bundles.add(message));
+                bundles.added(out.send_command(&bundles.add(message)));
             } else {
                 out.send_command(&message);
             }
@@ -332,24 +344,11 @@ impl Checkpoints {
             self.first_of_two.get_or_insert(checkpoint.name);
         }
         if is_bundled {
-            let cursor = answered.map(|position| cursor::write(position, cx.exit.table));
-            for message in cursor.into_iter().chain([checkpoint.carrying(&last)]) {
-                out.send(&bundles.add(message));
-            }
-            return bundles.commit(|commit| out.send(commit));
+            bundles.added(out.send_command(&bundles.add(checkpoint.carrying(&last))));
+            return commit(cx, answered);
         }
         out.send_command(&checkpoint.carrying(&last));
         self.try_bundle(cx);
-    }
-
-    /// Returns a refused command as this node sends it again. The checkpoints between such commands keep a crash from repeating
-    /// all of them, and become this node's own.
-    pub(super) fn adopt_command(&mut self, out: &impl Io, command: Message) -> Message {
-        let Some((Checkpoint { answered, .. }, piece)) = Checkpoint::sent_by(&command) else {
-            return command;
-        };
-        self.unreturned = Some(self.next);
-        Checkpoint { answered, ..self.next_checkpoint(out) }.carrying(piece)
     }
 
     /// Sends a checkpoint in a bundle, if the switch has yet to show that it carries bundles out.
@@ -358,7 +357,7 @@ impl Checkpoints {
             self.trials += 1;
             let trial = Checkpoint { is_bundled: true, ..self.next_checkpoint(cx.out) };
             cx.out.send(&cx.exit.bundles.add(trial.packet_out()));
-            cx.exit.bundles.commit(|commit| cx.out.send(commit));
+            commit(cx, None);
         }
     }
 
@@ -421,6 +420,7 @@ impl Checkpoints {
             self.open_feed(cx);
         }
         if !self.is_on() || !self.has_feed() {
+            self.copies.note_early_checkpoint(checkpoint.name);
             return Due::default();
         }
         self.evidence.note_checkpoint();
@@ -436,6 +436,9 @@ impl Checkpoints {
             let given = if is_own { None } else { self.given.follow(position) };
             if !is_own && !answers && !self.is_answered(given) {
                 result = self.copies.confirm(position);
+                if self.copies.is_in_step() {
+                    self.left.clear();
+                }
             } else if !is_own
                 && answers
                 && self.copies.lies_before(position, cx.gate.backlog().iter().find_map(Held::stamp))

@@ -17,7 +17,7 @@ use crate::seat::requests::Request;
 use crate::seat::{Io, SeatEvent, Timer};
 use crate::{MigrationId, NodeId, Token};
 use openflow::FlowStats;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// What a take-over waits for.
@@ -107,13 +107,15 @@ impl Checkpoints {
     }
 
     /// Asks for what a replay needs, if anything is missing; returns whether the release must wait. `has_state` says whether the
-    /// applications have missed no change, if there are any.
+    /// applications have missed no change, if there are any. `keeper` is the source, if that has handed its rest over.
     pub(crate) fn awaits_replay(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         has_state: Option<bool>,
+        keeper: Option<NodeId>,
     ) -> bool {
-        let waits = self.awaits_role() || self.ask_switch(cx) || self.ask_nodes(cx, has_state);
+        let waits =
+            self.awaits_role() || self.ask_switch(cx) || self.ask_nodes(cx, has_state, keeper);
         if waits {
             cx.out.set_timer(Timer::Lease, RETRY_AFTER);
         }
@@ -140,7 +142,12 @@ impl Checkpoints {
         true
     }
 
-    fn ask_nodes(&mut self, cx: &mut Cx<'_, impl Io>, has_state: Option<bool>) -> bool {
+    fn ask_nodes(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        has_state: Option<bool>,
+        keeper: Option<NodeId>,
+    ) -> bool {
         let (certainty, may_gather) = (self.own_certainty(), self.may_gather(cx));
         let Some(recovery) = self.recovery.as_mut().filter(|_| may_gather) else { return false };
         let Some(name) = recovery.checkpoint() else { return false };
@@ -151,7 +158,7 @@ impl Checkpoints {
             recovery.tries = 0;
             let packets = self.copies.up_to(name).map_or(usize::MAX, |own| own.packets());
             let own = rank(certainty, has_state != Some(false), packets);
-            Box::new(Gathering::new(name, has_state.is_some(), own))
+            Box::new(Gathering::new(name, has_state.is_some(), keeper, own))
         });
         if gathering.is_complete(cx) || recovery.tries == MAX_TRIES {
             return false;
@@ -263,7 +270,7 @@ impl Checkpoints {
             // Only the fate of earlier answers is in doubt.
             Certainty::Unproven if self.is_in_step() => false,
             Certainty::Unproven if released.iter().all(|it| it.stamp().is_some()) => false,
-            _ => !has_returned || released.len() > self.copies.unanswered().count(),
+            _ => !has_returned || self.lacks_any(released),
         };
         if !gate_knows_more && !self.copies.is_in_step() {
             self.copies.assume_unanswered(Packed::bytes);
@@ -288,6 +295,15 @@ impl Checkpoints {
             state,
             is_stale: is_stale || !has_position,
         }
+    }
+
+    /// Returns whether the gate has more packet-ins than the copies. It has some twice if another party has handed them over.
+    fn lacks_any(&self, released: &VecDeque<Held>) -> bool {
+        let copied: BTreeSet<_> =
+            self.copies.unanswered().map(|(_, it)| it.unpack().data).collect();
+        let mut frames = released.iter().filter_map(Held::packet).map(|packet| &packet.data);
+        released.len() > self.copies.unanswered().count()
+            && frames.any(|it| !network::is_discovery(it) && !copied.contains(it))
     }
 
     /// Returns the unanswered copies, with the markers of `released` between them.

@@ -164,6 +164,10 @@ impl HandOvers {
                     format!("migration {ours} of the switch is not over here"),
                 );
             }
+            // This node has yet to read that it has lost the switch, and to drop what it holds as the owner.
+            None if cx.view.log.owner == Some(cx.out.me()) && cx.view.log.last < Some(id) => {
+                self.keep_early(cx, message);
+            }
             None if self.rivals.hesitates(cx, id) => self.keep_early(cx, message),
             None => match take_place(cx.out, &terms, objection) {
                 Ok(()) => {

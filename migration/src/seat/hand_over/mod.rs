@@ -68,8 +68,8 @@ pub(super) enum Action {
     Resend(Vec<Message>),
     /// Calls [`HandOvers::tell`] with what the other parts hand over.
     Tell(NodeId, PeerMessage),
-    /// Records that answers of this node have not taken effect.
-    DoubtAnswers,
+    /// Records that these commands of this node have not taken effect, and whether another party has got them.
+    DoubtAnswers { refused: Vec<Message>, is_handed_over: bool },
     /// Goes on as the owner, in this role.
     Won(Role),
     /// Leaves the switch to another node.
@@ -243,6 +243,11 @@ impl HandOvers {
         self.party().is_some_and(|party| party.has_asked_role)
     }
 
+    /// Returns whether the switch may have made that party its master.
+    pub(super) fn was_master(&self) -> bool {
+        self.party().is_some_and(|it| it.has_asked_master || it.engine.role() == Role::Master)
+    }
+
     /// Feeds the engine; each of the steps that it returns goes to [`Self::apply`].
     pub(super) fn handle(
         &mut self,
@@ -319,7 +324,10 @@ impl HandOvers {
         let request = cx.view.status.guarantees.roles.then(|| roles::request(role, token));
         if role != Role::NoChange {
             cx.request(Request::PartyRole(role), &request.unwrap_or(Message::BarrierRequest));
-            self.party.iter_mut().for_each(|party| party.has_asked_role = true);
+            if let Some(party) = &mut self.party {
+                party.has_asked_role = true;
+                party.has_asked_master |= role == Role::Master && party.engine.knows(Fact::Marked);
+            }
         } else if let Some(request) = request {
             // The answer shows in the status, and so the log learns of a newer election.
             cx.out.send(&request);
@@ -354,7 +362,10 @@ impl HandOvers {
         if !party.refused.is_empty() && !cx.gate.is_open() {
             actions.push(match outcome {
                 Outcome::Aborted => Action::Resend(party.refused.clone()),
-                Outcome::Done | Outcome::Lost => Action::DoubtAnswers,
+                Outcome::Done | Outcome::Lost => Action::DoubtAnswers {
+                    refused: party.refused.clone(),
+                    is_handed_over: was_source,
+                },
             });
         }
         if outcome == Outcome::Done && !was_source {

@@ -19,6 +19,8 @@ pub struct Party {
     pub(super) nonce: u64,
     /// Whether it has asked for a role. The reply to an earlier party means nothing to it.
     pub(super) has_asked_role: bool,
+    /// Whether it has asked to be master. The engine forgets that when it must ask again.
+    pub(super) has_asked_master: bool,
     /// What was measured; at the target it holds the source's part too, once that has come.
     pub(super) report: Report,
     /// Commands that the switch refused: this party's own, or those of another that has handed them over.
@@ -71,6 +73,7 @@ impl Party {
             engine,
             nonce,
             has_asked_role: false,
+            has_asked_master: false,
             report: Report::default(),
             refused: Vec::new(),
             kept: (Vec::new(), Vec::new()),
@@ -182,6 +185,10 @@ impl Party {
         }
         self.take_account(account);
         self.has_rest = !packets.is_empty() || !commands.is_empty();
+        // A target that becomes an heir collects them once more.
+        if commands.starts_with(&self.refused) {
+            self.refused.clear();
+        }
         self.refused.extend(commands);
         self.cut_of_source.get_or_insert_default();
         all.extend(packets.into_iter().map(|packet| Held::Packet(packet, None)));

@@ -14,7 +14,7 @@ use crate::seat::{Io, Obstacle, Right, Seat};
 use baton_app::protocol::{Command, Event, Reply};
 use baton_app::{Options, Verdict};
 use network::App;
-use openflow::{Dpid, PacketIn, Role};
+use openflow::{Dpid, PacketIn};
 use std::time::Duration;
 
 /// Time in which the log shows that a node has given a switch up.
@@ -57,11 +57,8 @@ impl<A: App> Seat<A> {
     pub fn app_obstacle(&self) -> Option<(usize, Obstacle)> {
         let apps = self.apps.as_ref()?;
         // A new master does not fence an `EQUAL` owner, so that must not give up while its answers are on their way.
-        let is_early = || {
-            apps.is_any_away()
-                && self.view.status.role == Role::Equal
-                && self.exit.bundles.awaits_any()
-        };
+        let is_early =
+            || apps.is_any_away() && self.view.is_unfenced() && self.exit.bundles.awaits_any();
         apps.obstacle().filter(|_| !is_early())
     }
 
@@ -112,7 +109,7 @@ impl<A: App> Seat<A> {
         }
         self.flush(out);
         out.look_at_clock();
-        if self.view.status.role == Role::Equal
+        if self.view.is_unfenced()
             && self.app_obstacle().is_some()
             && let Some(apps) = self.apps.as_mut().filter(|apps| apps.leads() && apps.is_any_away())
         {

@@ -144,7 +144,7 @@ impl<A: App> Seat<A> {
         // A candidate may still hear of the role that it lost in the move before.
         let answers = matches!(self.gate.mode(), Mode::Process | Mode::Shadow)
             || self.gate.is_suspended()
-            || self.party().is_some_and(|party| party.engine().role() == Role::Master);
+            || self.hand_over.was_master();
         if role == Role::Slave && answers {
             self.delivery.note_demotion(&*cx!(self, out));
         }
@@ -159,18 +159,24 @@ impl<A: App> Seat<A> {
         }
     }
 
-    /// Stops an owner that reads of another master in the log before the switch tells it. Answers after its new claim would
-    /// overtake the refused ones, and their checkpoint would confirm those too.
+    /// Stops an owner that reads of another master in the log before the switch tells it.
     pub(super) fn follow_election(&mut self, out: &mut impl Io) {
         let (dpid, token) = (self.view.dpid, self.view.log.token);
         let explains = |it: &Migration| {
             (it.dpid, it.token) == (dpid, token) && matches!(it.state, State::Aborted(_))
         };
+        if !out.read(|state| state.migrations().values().any(explains)) {
+            self.pause_for_claim(out);
+        }
+    }
+
+    /// Stops a master that is about to ask for a role, and may have been displaced. Answers after its request would overtake the
+    /// refused ones, and their checkpoint would confirm those too.
+    pub(super) fn pause_for_claim(&mut self, out: &mut impl Io) {
         if self.gate.is_open()
             && self.view.status.role == Role::Master
             && self.recovers()
             && !self.hand_over.is(Side::Source)
-            && !out.read(|state| state.migrations().values().any(explains))
         {
             self.order(out, Order::Shadow);
             self.delivery.note_demotion(&*cx!(self, out));
@@ -185,6 +191,8 @@ impl<A: App> Seat<A> {
             self.hand_over.keep_refused(commands);
         } else if self.delivery.is_interrupted() {
             self.gate.add_unsent(commands);
+        } else if !self.gate.is_open() {
+            self.delivery.leave_refused(Vec::from_iter(commands));
         }
     }
 

@@ -142,9 +142,13 @@ impl<A: App> Seat<A> {
                 }
                 Action::Tell(to, message) => self.tell_party(out, to, message),
                 Action::Resend(commands) => self.gate.add_unsent(commands),
-                Action::DoubtAnswers => {
+                Action::DoubtAnswers { refused, is_handed_over } => {
+                    if !is_handed_over {
+                        self.abandon(out, &refused);
+                    }
                     self.end_rewind(out, true);
-                    self.delivery.doubt_own();
+
+                    self.delivery.leave_refused(refused);
                 }
                 Action::Won(role) => self.roles.assume(role, self.view.log.token),
                 Action::Lost => self.disown(out),

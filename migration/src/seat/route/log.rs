@@ -45,7 +45,7 @@ impl<A: App> Seat<A> {
     /// Brings the switch's view of this node in line with who owns it.
     fn follow_owner(&mut self, out: &mut impl Io) {
         let (me, token) = (out.me(), self.view.log.token);
-        let equal = self.view.log.equals.contains(&me).then_some(Wanted::Equal(token));
+        let equal = self.view.log.is_equal.then_some(Wanted::Equal(token));
         if self.view.log.owner != Some(me) {
             self.roles.claim_since(None);
             if self.gate.mode() != Mode::Discard {
@@ -53,6 +53,7 @@ impl<A: App> Seat<A> {
             }
             let unsent = self.gate.take_unsent();
             self.abandon(out, &unsent);
+            self.delivery.leave_refused(unsent);
             self.order(out, Order::Drop);
             return self.reconcile(out, Event::Wanted(equal.unwrap_or(Wanted::Slave(token))));
         }
@@ -65,6 +66,9 @@ impl<A: App> Seat<A> {
         // A log that is behind may name an owner of long ago, and a switch that has restarted believes any
         // token: the claim waits until this node knows what was decided without it.
         if check_lease(out) && !self.hand_over.is_undecided(&self.view.log, me) {
+            if equal.is_some() {
+                self.pause_for_claim(out);
+            }
             self.reconcile(out, Event::Wanted(equal.unwrap_or(Wanted::Master(token))));
         }
     }

@@ -22,7 +22,7 @@ impl<A: App> Seat<A> {
         // This node is giving the switch up, and the next master would not fence it.
         let is_leaving =
             self.party().is_none() && self.app_obstacle().is_some() && !self.view.log.is_alone;
-        if is_leaving && self.view.log.equals.contains(&out.me()) {
+        if is_leaving && self.view.log.is_equal {
             out.set_timer(Timer::Lease, TICK_EVERY);
             return self.gate.suspend(order);
         }
@@ -34,7 +34,9 @@ impl<A: App> Seat<A> {
         };
         let replays = self.delivery.needs_replay(release) || self.hand_over.replays_rest();
         let has_state = self.app_state().map(|state| state.confirmed().is_some());
-        if replays && self.delivery.awaits_replay(cx!(self, out), has_state) {
+        let keeper =
+            self.hand_over.cut_of_source().and_then(|_| self.view.log.ours.as_ref()?.keeper);
+        if replays && self.delivery.awaits_replay(cx!(self, out), has_state, keeper) {
             return self.gate.suspend(order);
         }
         if replays || self.gate.mode() == Mode::Buffer {
@@ -56,8 +58,14 @@ impl<A: App> Seat<A> {
         let is_first = self.delivery.is_first_owner(&*cx!(self, out));
         let has_position = replays && self.replay(out, &mut unanswered);
         // The replay answers anew what the switch has refused another node.
-        if has_position && (!self.delivery.has_own_position() || has_rest) {
+        let are_own =
+            self.delivery.has_own_position() || self.apps.as_ref().is_some_and(|apps| apps.leads());
+        if has_position && (!are_own || has_rest) {
             self.abandon(out, &std::mem::take(&mut refused));
+        }
+        let left = self.delivery.take_left();
+        if replays && !has_position {
+            refused.splice(..0, left);
         }
         if self.exit.has_guest {
             self.delivery.guest_takes_over(&unanswered, replays);
@@ -84,22 +92,14 @@ impl<A: App> Seat<A> {
 
     /// Sends the commands that the switch has refused. They answer packet-ins before all that are held.
     fn send_again(&mut self, out: &mut impl Io, refused: Vec<Message>, replays: bool) {
-        self.delivery.adopt_answers(&refused);
-        for command in refused {
-            // After a replay, this node leads before the source's changes have come back.
-            if let Some(apps) = self.apps.as_mut().filter(|apps| replays && !apps.leads())
-                && let Some(piece) =
-                    Checkpoint::sent_by(&command).and_then(|(_, it)| Piece::decode(it))
-            {
+        // After a replay, this node leads before the source's changes have come back.
+        if let Some(apps) = self.apps.as_mut().filter(|apps| replays && !apps.leads()) {
+            for piece in refused.iter().filter_map(|it| Piece::decode(Checkpoint::sent_by(it)?.1)) {
                 apps.follow_checkpoint(cx!(self, out), piece);
             }
-            let command = self.delivery.adopt_command(out, command);
-            out.look_at_clock();
-            // The next hand-over may come while it is on its way.
-            if !self.sending(out).command(&command) {
-                self.gate.add_unsent([command]);
-            }
         }
+        let stopped = self.delivery.send_again(cx!(self, out), refused);
+        self.gate.add_unsent(stopped);
     }
 
     /// Puts the copies in the place of what the gate has released; returns whether they begin right after the last confirmed answer.

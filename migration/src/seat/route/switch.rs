@@ -233,7 +233,11 @@ impl<A: App> Seat<A> {
 
     fn handle_refused_bundle(&mut self, out: &mut impl Io, commands: Vec<Xid>, is_deposed: bool) {
         let commands = commands.into_iter().filter_map(|xid| out.take_back(xid));
-        let commands: Vec<Message> = commands.map(bundle::unwrap).collect();
+        let keeps_checkpoints = is_deposed && self.view.log.level >= Level::FIFTH;
+        let commands: Vec<Message> = commands
+            .map(bundle::unwrap)
+            .filter(|it| keeps_checkpoints || Checkpoint::sent_by(it).is_none())
+            .collect();
         if is_deposed || (self.party().is_some() && !self.gate.is_open()) {
             self.keep_refused(commands);
         } else if !commands.is_empty() {

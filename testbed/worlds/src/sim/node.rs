@@ -191,6 +191,9 @@ impl Node {
         let failed: Vec<Dpid> = sessions(Readiness::Failed)
             .filter(|it| !it.is_equal())
             .filter_map(Session::dpid)
+            .filter(|dpid| {
+                !self.view.switches().get(dpid).is_some_and(|it| it.equals.contains(&self.id))
+            })
             .collect();
         let (up, gone) = self.compare(&present);
         let absent_since = &mut self.presence.absent_since;
