@@ -140,7 +140,7 @@ fn refused_and_unconfirmed_answers_keep_the_promises() {
         ),
         (&exact, Workload::Apps, &[3_030_112, 3_030_306, 3_030_943]),
         (&everyday, Workload::Guest, &[3_020_195, 3_020_308, 4_020_609, 4_020_952, 5_022_497]),
-        (&crashes, Workload::Guest, &[3_090_119, 5_092_805]),
+        (&crashes, Workload::Guest, &[3_090_119, 5_092_805, 10_097_697]),
         (&Scenario::default(), Workload::Answers, &[8_110_231, 8_110_323]),
         (&everyday, Workload::Answers, &[8_077_740, 8_079_052, 8_079_216]),
         (&Scenario { everyday: true, ..exact.clone() }, Workload::Answers, &[8_062_434]),

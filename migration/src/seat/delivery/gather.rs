@@ -22,11 +22,13 @@ use crate::seat::requests::Request;
 use openflow::Message;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// The offers that a take-over waits for.
 #[derive(Clone, Debug)]
 pub(super) struct Gathering {
     checkpoint: Name,
+    began_at: Duration,
     needs_state: bool,
     /// The source that has handed over its refused answers. Its copies begin right after those.
     keeper: Option<NodeId>,
@@ -52,9 +54,13 @@ pub(crate) struct Offer<P> {
 /// Orders offers: by their certainty, by whether they have the needed state, and by their packet-ins.
 type Rank = (Certainty, bool, usize);
 
+/// The wait for a node whose session the log does not list. It may have died, or have copies and a guest that is starting.
+const ABSENT_WAIT: Duration = Duration::from_millis(25);
+
 impl Gathering {
     pub(super) fn new(
         checkpoint: Name,
+        began_at: Duration,
         needs_state: bool,
         keeper: Option<NodeId>,
         own: Rank,
@@ -62,6 +68,7 @@ impl Gathering {
         let (done, pieces) = Default::default();
         Self {
             checkpoint,
+            began_at,
             needs_state,
             keeper,
             done,
@@ -71,11 +78,18 @@ impl Gathering {
         }
     }
 
-    /// Returns whether no better offer can be expected. A node that the log has lost is not waited for.
-    pub(super) fn is_complete(&self, cx: &Cx<'_, impl Io>) -> bool {
-        let serves = |node| cx.out.read(|state| state.can_serve(node, cx.view.dpid));
-        matches!(self.best.0, (Certainty::Proven, true, _))
-            || !self.missing(cx).into_iter().any(serves)
+    /// Returns how long a better offer may still take, if one can be expected.
+    pub(super) fn wait(&self, cx: &Cx<'_, impl Io>) -> Option<Duration> {
+        let serves = |node: &NodeId| cx.out.read(|state| state.can_serve(*node, cx.view.dpid));
+        let missing = self.missing(cx);
+        if matches!(self.best.0, (Certainty::Proven, true, _)) || missing.is_empty() {
+            None
+        } else if missing.iter().any(serves) {
+            Some(Duration::MAX)
+        } else {
+            Some((self.began_at + ABSENT_WAIT).saturating_sub(cx.out.now()))
+                .filter(|it| !it.is_zero())
+        }
     }
 
     /// Asks the nodes that have not answered; returns whether it has, because no offer is on its way.

@@ -117,7 +117,8 @@ impl Checkpoints {
         let waits =
             self.awaits_role() || self.ask_switch(cx) || self.ask_nodes(cx, has_state, keeper);
         if waits {
-            cx.out.set_timer(Timer::Lease, RETRY_AFTER);
+            let wait = self.recovery.as_ref().and_then(|it| it.gathering.as_ref()?.wait(cx));
+            cx.out.set_timer(Timer::Lease, wait.unwrap_or(RETRY_AFTER).min(RETRY_AFTER));
         }
         waits
     }
@@ -158,9 +159,9 @@ impl Checkpoints {
             recovery.tries = 0;
             let packets = self.copies.up_to(name).map_or(usize::MAX, |own| own.packets());
             let own = rank(certainty, has_state != Some(false), packets);
-            Box::new(Gathering::new(name, has_state.is_some(), keeper, own))
+            Box::new(Gathering::new(name, cx.out.now(), has_state.is_some(), keeper, own))
         });
-        if gathering.is_complete(cx) || recovery.tries == MAX_TRIES {
+        if gathering.wait(cx).is_none() || recovery.tries == MAX_TRIES {
             return false;
         }
         recovery.tries += u8::from(gathering.ask(cx));
@@ -199,7 +200,7 @@ impl Checkpoints {
         self.recovery.as_mut().map(|recovery| recovery.tries = MAX_TRIES).is_some()
     }
 
-    /// Takes in a piece of another node's offer; returns whether it was the last thing that the replay needed.
+    /// Takes in a piece of another node's offer; returns whether the wait ends before the next try.
     pub(super) fn handle_offer(
         &mut self,
         cx: &Cx<'_, impl Io>,
@@ -211,7 +212,7 @@ impl Checkpoints {
             return false;
         };
         gathering.handle_piece(from, name, piece);
-        gathering.is_complete(cx)
+        gathering.wait(cx) < Some(RETRY_AFTER)
     }
 
     /// Takes in the flows of the cursor, or none for an error; returns whether that was the last thing that the replay needed.
