@@ -150,12 +150,16 @@ fn refused_and_unconfirmed_answers_keep_the_promises() {
             &[6_160_478],
         ),
         (&crashes, Workload::Apps, &[8_123_216, 8_128_583, 8_129_464]),
-        (&everyday, Workload::Apps, &[8_010_256, 8_010_610, 8_017_782, 9_010_311, 10_014_678]),
+        (
+            &everyday,
+            Workload::Apps,
+            &[8_010_256, 8_010_610, 8_017_782, 9_010_311, 10_014_678, 11_010_362, 11_013_635],
+        ),
         (&exact, Workload::Apps, &[8_031_024, 8_032_682, 8_033_638, 9_031_723]),
         (
             &Scenario { delivery: Delivery::ExactlyOnce, ..everyday.clone() },
             Workload::Apps,
-            &[9_140_633, 9_141_512],
+            &[9_140_633, 9_141_512, 11_144_111],
         ),
         (&everyday, Workload::Guest, &[8_029_317, 8_029_543, 10_020_723]),
     ] {

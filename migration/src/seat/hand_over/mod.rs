@@ -101,6 +101,11 @@ impl HandOvers {
         self.party().is_some_and(|party| party.engine.side() == side)
     }
 
+    /// Returns whether this node is a target that has answered nothing yet.
+    pub(super) fn is_waiting_target(&self) -> bool {
+        self.is(Side::Target) && self.party().is_some_and(|party| !party.has_released)
+    }
+
     /// Returns whether this session began in the midst of the hand-over.
     pub(super) fn has_begun_anew(&self) -> bool {
         self.party.is_some() && self.began_in == self.id()

@@ -185,11 +185,13 @@ impl Party {
         }
         self.take_account(account);
         self.has_rest = !packets.is_empty() || !commands.is_empty();
-        // A target that becomes an heir collects them once more.
-        if commands.starts_with(&self.refused) {
-            self.refused.clear();
+        // A winner that must claim its role again collects them once more.
+        if !self.has_released {
+            if commands.starts_with(&self.refused) {
+                self.refused.clear();
+            }
+            self.refused.extend(commands);
         }
-        self.refused.extend(commands);
         self.cut_of_source.get_or_insert_default();
         all.extend(packets.into_iter().map(|packet| Held::Packet(packet, None)));
         all

@@ -187,7 +187,9 @@ impl<A: App> Seat<A> {
 
     /// Keeps commands that the switch has refused a slave. They are sent again unless a replay takes their place.
     pub(super) fn keep_refused(&mut self, commands: impl IntoIterator<Item = Message>) {
-        if self.party().is_some() {
+        // Those of a candidate are from its last time as the owner, and a replay has taken their place.
+        let are_old = self.hand_over.is_waiting_target() && self.recovers() && !self.exit.has_guest;
+        if self.party().is_some() && !are_old {
             self.hand_over.keep_refused(commands);
         } else if self.delivery.is_interrupted() {
             self.gate.add_unsent(commands);

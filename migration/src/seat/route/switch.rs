@@ -128,7 +128,11 @@ impl<A: App> Seat<A> {
                 self.mark_by_role(out);
                 self.drive_by_switch(out, SwitchEvent::RoleReply(asked))
             }
-            Some(Request::Role) => self.end_role_request(out, Event::Seen(role, generation_id)),
+            Some(Request::Role) => {
+                // A migration that has waited for this take-over must not find a slave.
+                self.view.show(out, |status| status.role = role);
+                self.end_role_request(out, Event::Seen(role, generation_id));
+            }
             _ => {}
         }
         let keeps = self.roles.keeps_generations();
