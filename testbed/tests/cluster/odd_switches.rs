@@ -203,7 +203,7 @@ async fn a_switch_that_sends_slaves_nothing_gets_no_promise_from_five_nodes() {
 #[ignore = "test-all: slow"]
 async fn a_switch_that_stops_sending_copies_loses_its_promise() {
     let lab = start_odd(Quirks::default(), Version::V1_3, "").await;
-    let is = |mode| move |shown: &Value| shown["delivery"]["in_force"] == mode;
+    let is = |mode| move |shown: &serde_json::Value| shown["delivery"]["in_force"] == mode;
     until_json(&lab.cluster, "switch show s1", "the promise", is("at-least-once")).await;
     let switch = &lab.switches[0];
     switch.withhold_packet_ins_from_slaves();
