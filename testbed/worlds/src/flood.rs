@@ -34,6 +34,7 @@ pub fn answer(version: Version, delivery: Delivery, rounds: u32) -> u64 {
         if round <= WARM_UP {
             (node.flows, node.now) = (0, node.now + Duration::from_secs(1));
             node.serve(&mut seat);
+            seat.handle_timer(&mut node, Timer::Lease);
             seat.handle_timer(&mut node, Timer::Tick);
             // Checkpoints begin when a standby asks.
             let (dpid, migration, from) = (SWITCH, Default::default(), NodeId(2));
