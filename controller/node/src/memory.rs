@@ -28,7 +28,7 @@ pub enum NoMemory {
     },
     /// Other inputs have the memory.
     #[error(
-        "other large inputs take the memory that the node can spare: nothing was changed; next: try again"
+        "the inputs that the node is reading take all memory that it can spare: nothing was changed; next: try again, or split it"
     )]
     Busy,
 }
