@@ -149,7 +149,7 @@ fn refused_and_unconfirmed_answers_keep_the_promises() {
             Workload::Answers,
             &[6_160_478],
         ),
-        (&crashes, Workload::Apps, &[8_123_216, 8_128_583, 8_129_464]),
+        (&crashes, Workload::Apps, &[8_123_216, 8_128_583, 8_129_464, 20_018_971, 20_022_329]),
         (
             &everyday,
             Workload::Apps,

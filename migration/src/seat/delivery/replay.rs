@@ -253,12 +253,15 @@ impl Checkpoints {
             .filter(|it| !(has_own_state && it.state.is_empty()))
             // The position of this node's answers means nothing in another stream, as under a rate limit of the switch.
             .filter(|it| !(self.is_interrupted && self.copies.contradicts(&it.copies)));
+        // The state here may have the changes of a checkpoint that the switch has refused.
+        let may_be_ahead =
+            self.unreturned.is_some() && offer.as_ref().is_some_and(|it| it.state.is_empty());
         let numbered_to = self.copies.last_number();
         if let Some(offer) = offer {
             (certainty, self.has_cursor, state) = (offer.certainty, offer.has_cursor, offer.state);
             self.copies.prepend(offer.copies, Packed::bytes);
         }
-        let is_stale = self.follow_cursor();
+        let is_stale = self.follow_cursor() || may_be_ahead;
         if !has_returned || !self.copies.is_in_step() {
             certainty = Certainty::Unknown;
         }

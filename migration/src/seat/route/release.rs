@@ -71,7 +71,7 @@ impl<A: App> Seat<A> {
             self.delivery.guest_takes_over(&unanswered, replays);
         }
         self.delivery.adopt(&mut unanswered);
-        self.send_again(out, refused, replays);
+        self.send_again(out, refused);
         // A session that began in the midst of it may be that of a switch that has restarted.
         if order == Order::ReleaseAll || self.hand_over.has_begun_anew() {
             // No checkpoint can confirm a packet-in that comes before the first one.
@@ -91,9 +91,9 @@ impl<A: App> Seat<A> {
     }
 
     /// Sends the commands that the switch has refused. They answer packet-ins before all that are held.
-    fn send_again(&mut self, out: &mut impl Io, refused: Vec<Message>, replays: bool) {
-        // After a replay, this node leads before the source's changes have come back.
-        if let Some(apps) = self.apps.as_mut().filter(|apps| replays && !apps.leads()) {
+    fn send_again(&mut self, out: &mut impl Io, refused: Vec<Message>) {
+        // This node takes the position of these answers, so its state must have their changes.
+        if let Some(apps) = self.apps.as_mut().filter(|apps| !apps.leads()) {
             for piece in refused.iter().filter_map(|it| Piece::decode(Checkpoint::sent_by(it)?.1)) {
                 apps.follow_checkpoint(cx!(self, out), piece);
             }
