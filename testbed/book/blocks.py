@@ -49,7 +49,7 @@ TESTS: dict[str, dict[str, int]] = {
     },
     "testbed/docker.sh": {"docs/docker.md": 3},
     "testbed/guests/recipes.sh": {"docs/guests.md": 2},
-    "testbed/kubernetes/lifecycle.py": {"docs/kubernetes.md": 12},
+    "testbed/kubernetes/lifecycle.py": {"docs/kubernetes.md": 14},
     "testbed/mininet/demos/site.py": {
         "apps/addresses/README.md": 1,
         "apps/chains/README.md": 1,
