@@ -23,6 +23,7 @@ for file in baton/app/app_pb2.py{,i}; do
     [ -z "${BLESS-}" ] || cp "$made/$file" "src/$file"
     cmp "$made/$file" "src/$file"
 done
+"$place/bin/python" tools/generate_answers.py --check
 
 "$place/bin/ruff" format --quiet --no-cache --check .
 "$place/bin/ruff" check --quiet --no-cache .

@@ -51,3 +51,8 @@ def test_each_type_has_the_fields_that_the_api_describes(lab: Lab) -> None:
 def test_fields_of_later_releases_are_ignored() -> None:
     text = b'{"from": "1", "from_port": 2, "to": "3", "to_port": 4, "bridged": false, "speed": {"mbit": 10}}'
     assert msgspec.json.decode(text, type=answers.Link) == answers.Link("1", 2, "3", 4, bridged=False)
+
+
+def test_fields_that_older_releases_lack_have_defaults() -> None:
+    text = b'{"invite_us": 1, "drain_us": 2, "take_over_us": 3, "commit_us": 4, "window_us": 5, "total_us": 6}'
+    assert msgspec.json.decode(text, type=answers.Phases) == answers.Phases(1, 2, 3, 4, 5, 6, open_us=0)

@@ -1,3 +1,4 @@
+# Generated from controller/proto/admin.proto by python/generate.sh. Do not edit.
 """Typed objects for every answer of a node."""
 
 from .answer import Answer

@@ -1,3 +1,4 @@
+# Generated from controller/proto/admin.proto by python/generate.sh. Do not edit.
 """Flows, groups, meters and port settings that users declare for switches."""
 
 from typing import Optional
@@ -13,13 +14,15 @@ class Declaration(Answer):
     kind: str = "flow"
     """flow, group, meter or port."""
     name: str = ""
-    """Name of the object. Without one, a flow goes by its table, priority and match, others by their number."""
+    """Unique for its kind and switch. The default is the table, priority and match of a flow, or the id of a group
+    or a meter.
+    """
     spec: Optional[str] = None
-    """The object as `ovs-ofctl` writes it, or none to take the declaration back."""
+    """The object in ovs-ofctl syntax; absent to withdraw it."""
     adopts: bool = False
-    """Whether to replace what another program has put in the same place."""
+    """Replace another program's flow with the same match and priority, or its group or meter with the same id."""
     permanent: bool = False
-    """Whether to install a flow again whenever its timeout ends. By default it expires, declaration and all."""
+    """Install a flow again whenever its timeout ends. By default it expires, and its declaration is withdrawn."""
 
 
 class DeclareReply(Answer):
@@ -27,7 +30,7 @@ class DeclareReply(Answer):
 
     dpid: str
     revision: int
-    """How often the declarations of the switch have changed."""
+    """The number of changes to the switch's declarations."""
     names: list[str]
     """The name of each object, in the order of the request."""
     warnings: list[str] = msgspec.field(default_factory=list)
@@ -35,7 +38,7 @@ class DeclareReply(Answer):
     growth_bytes: int = 0
     """Bytes of the quota for declared objects that the request takes; negative if it frees some."""
     free_bytes: Optional[int] = None
-    """Bytes of the quota that were free before it; `None` from releases without a quota."""
+    """Bytes of the quota that were free before it; absent from releases without a quota."""
 
 
 class Declared(Answer):
@@ -45,15 +48,17 @@ class Declared(Answer):
     name: str
     spec: str
     actor: str
-    """Who declared it last."""
+    """Who declared it last, and when."""
     at_ms: int
     revision: int
     state: str
-    """installed, pending, refused, …; empty if nobody was asked. See docs/flows.md for all."""
+    """pending, installed, rewritten, refused, vanished, taken, unsupported, removed, in-use, no-port, on-link,
+    expired or unknown; empty if the owner was not asked or did not answer.
+    """
     error: str
-    """What the switch said, if it refuses the object."""
+    """The switch's error, if it refuses the object."""
     adopts: bool = False
-    """Whether it replaces what another program has put in the same place."""
+    """Whether it replaces another program's object in its place."""
     permanent: bool = False
     """Whether it is a flow that is installed again whenever its timeout ends."""
     expires_at_ms: Optional[int] = None
@@ -69,7 +74,7 @@ class DeclaredObjects(Answer):
     revision: int
     objects: list[Declared]
     table: int
-    """Table of Baton's own flows at this switch."""
+    """Where the answering node puts Baton's own flows at this switch."""
 
 
 class AccessChange(Answer):
@@ -80,6 +85,7 @@ class AccessChange(Answer):
     change: str
     """gains or loses."""
     packet: str
+    """One of these packets, as Why takes it."""
 
 
 class GroupMove(Answer):
@@ -88,7 +94,9 @@ class GroupMove(Answer):
     dpid: str
     to: int
     reason: str
+    """Empty for the reason of the group."""
     source: Optional[int]
+    """In answers: its owner at the beginning, and now."""
     owner: Optional[int]
 
 
@@ -103,8 +111,9 @@ class Difference(Answer):
     removed: list[str]
     same: int
     moves: list[GroupMove]
+    """Switches that move to other nodes for it."""
     access: list[AccessChange]
-    """Only in a dry run."""
+    """In a dry run, the pairs of hosts that gain or lose access."""
 
 
 class ApplyReply(Answer):
@@ -112,12 +121,13 @@ class ApplyReply(Answer):
 
     differences: list[Difference]
     warnings: list[str]
+    """What the caller may not expect, a sentence each."""
 
 
 class DeclaredChange(Answer):
-    """What has become of the declared objects of a switch."""
+    """Changes to the declared objects of a switch."""
 
     dpid: str
     objects: list[Declared]
     gone: list[Declared]
-    """Those that were taken back: only `kind` and `name` are set."""
+    """Withdrawn objects: only kind and name are set."""

@@ -1,3 +1,4 @@
+# Generated from controller/proto/admin.proto by python/generate.sh. Do not edit.
 """Migrations: hand-overs of a switch from one node to another."""
 
 from typing import Optional
@@ -10,29 +11,29 @@ class Candidate(Answer):
 
     node: int
     probe_us: Optional[int]
-    """Time from this candidate's invitation to its answer, if it came before the hand-over."""
+    """From this candidate's invitation to its answer; absent if it had none when the source handed over."""
 
 
 class Phases(Answer):
     """How long each part of a migration took."""
 
     invite_us: int
-    """Until the source had chosen the target."""
+    """Source: from the winner's invitation to its choice and its cut, when it asks for the commit."""
     drain_us: int
-    """From there until the source told the target to take over."""
+    """Source: from there until it tells the target to take over."""
     take_over_us: int
-    """From there until the target was master and had answered what it held back."""
+    """Target: from being told to its release, or to the grant of MASTER if that comes later."""
     commit_us: int
-    """Part of `drain_us` that the commit took."""
+    """Source, within the drain: from its proposal to the commit."""
     window_us: int
-    """How long the target held packet-ins back."""
+    """Target: how long it held packet-ins back."""
     total_us: int
-    """From the request to the target's finish."""
-    open_us: int
+    """From the request to the target's finish: the sum of open, prepare, invite, drain, transit and take over."""
+    open_us: int = 0
     """From the request until a party read of it in the log."""
-    prepare_us: int
+    prepare_us: int = 0
     """From there until the source invited the winner, which had to get in step first."""
-    transit_us: int
+    transit_us: int = 0
     """The source's last message on its way to the target."""
 
 
@@ -40,14 +41,14 @@ class Mark(Answer):
     """One step of a party of a migration."""
 
     at_us: int
-    """Microseconds since 1970, by the clock of the party."""
+    """The leader's clock as the party knows it, in microseconds since 1970."""
     node: int
     what: str
     """sent, got, opened, proposed, committed or released."""
     message: Optional[str]
     """What was sent or received."""
     peer: Optional[int]
-    """The other party."""
+    """The other party, or the candidate whose marker it is."""
 
 
 class Migration(Answer):
@@ -63,17 +64,21 @@ class Migration(Answer):
     """Node that receives the switch."""
     candidates: list[Candidate]
     state: str
-    """open, committed, done or aborted; planned in a dry run; unchanged if the node already has the switch."""
+    """planned (a dry run), open, committed, done or aborted; or unchanged, with the id 0 and the outcome done, if
+    the node that the switch should move to owns it already.
+    """
     outcome: Optional[str]
-    """done or aborted, once it has ended."""
+    """done or aborted, once it is over."""
     aborted_because: Optional[str]
+    """Why it was aborted."""
     token: int
-    """Fencing token of the new owner."""
+    """Token that the winner claims the switch with."""
     actor: str
     reason: str
     deadline_ms: int
     started_at_ms: int
     phases: Optional[Phases]
+    """Where the time went, once it is done."""
     window_us: Optional[int]
     """How long the winner held packet-ins back."""
     buffered: int
@@ -83,10 +88,10 @@ class Migration(Answer):
     state_bytes: int
     """Bytes of application state that were handed over."""
     messages: dict[str, int]
-    """Number of messages, by kind."""
+    """Messages sent, by kind. Those of the losers are computed from the protocol."""
     marks: list[Mark]
-    """What each party did; only `Client.migration` and `Client.migrate` have it."""
+    """The timeline; only in replies about a single migration."""
     switch_name: Optional[str]
-    """Name of the switch, like s16."""
+    """Name of the switch's bridge in Mininet, like s16, if its datapath id was counted."""
     backlog_moved: int = 0
     """Packet-ins that had waited for the source's answer, and that the winner has taken over."""

@@ -1,8 +1,9 @@
+# Generated from controller/proto/admin.proto by python/generate.sh. Do not edit.
 """Hosts, links, paths, and what happens to a packet."""
 
 from typing import Optional
 
-from msgspec import field
+import msgspec
 
 from .answer import Answer
 
@@ -11,14 +12,16 @@ class Host(Answer):
     """A host, and the port that it is behind."""
 
     mac: str
+    """Ethernet address."""
     vlan: int
     """0 for untagged frames."""
     addresses: list[str]
-    """IPv4 and IPv6 addresses that it uses."""
+    """IPv4 and IPv6 addresses that it claims."""
     dpid: str
+    """The switch and port that it is behind."""
     port: int
     since_s: int
-    """When it appeared at this port, in seconds since 1970."""
+    """When it appeared there and when it was last seen, in seconds since 1970; the latter to within about a minute."""
     heard_s: int
     """When it last sent something, in seconds since 1970, to within a minute or so."""
     moves: int
@@ -26,14 +29,14 @@ class Host(Answer):
 
 
 class Link(Answer):
-    """One direction of a link between two switches."""
+    """A link between two ports, as a discovery frame has crossed it; most are crossed both ways, and listed twice."""
 
-    from_: str = field(name="from")
+    from_: str = msgspec.field(name="from")
     from_port: int
     to: str
     to_port: int
     bridged: bool
-    """Whether bridges that Baton does not control are in between."""
+    """Whether it crosses unmanaged bridges."""
 
 
 class Transit(Answer):
@@ -55,17 +58,17 @@ class Decision(Answer):
 
     table: int
     flow: str
-    """The flow as `ovs-ofctl` writes it; empty if none matches."""
+    """The matching flow; empty if there is none."""
     whose: str
-    """declared, baton, or foreign (of another program)."""
+    """As in Counted, or application."""
     name: str
-    """Name of a declared flow."""
+    """Of a declared flow, its name and who declared it. Of an application's flow, the application's name."""
     actor: str
     """Who declared it."""
     stage: str = ""
-    """Stage of a flow of Baton's pipeline."""
+    """Of a flow of Baton's pipeline, its stage, like rules or flood."""
     rule: str = ""
-    """Number and text of the access rule that the flow belongs to."""
+    """Of a flow of an access rule, the rule's number and text."""
 
 
 class Departure(Answer):
@@ -73,7 +76,7 @@ class Departure(Answer):
 
     port: int
     tag: Optional[int]
-    """VLAN id in its tag, if it has one."""
+    """The VLAN id in its tag, if it has one."""
 
 
 class Visit(Answer):
@@ -83,10 +86,11 @@ class Visit(Answer):
     in_port: int
     decisions: list[Decision]
     outcome: list[str]
-    """What happens to the packet, in words."""
+    """The result in words: dropped, sent by a port, delivered, or passed to Baton."""
     notes: list[str]
-    """What only the switch knows, such as the bucket that a group chooses."""
-    departures: list[Departure] = field(default_factory=list)
+    """What the switch alone knows, such as the bucket that a group takes."""
+    departures: list[Departure] = msgspec.field(default_factory=list)
+    """Each copy that leaves the switch."""
 
 
 class Explanation(Answer):
@@ -94,11 +98,11 @@ class Explanation(Answer):
 
     answered_by: int
     packet: str
-    """The packet with the headers that were filled in."""
+    """The packet as it was followed."""
     visits: list[Visit]
-    """Each switch that the packet comes to, in order."""
+    """Each switch that it comes to, in order."""
     verdict: str = ""
-    """Whether the packet and its reply arrive; empty unless its hosts are known."""
+    """What the check of expectations says of the packet and its reply; empty unless its hosts are known."""
 
 
 class HostChange(Answer):

@@ -1,3 +1,4 @@
+# Generated from controller/proto/admin.proto by python/generate.sh. Do not edit.
 """Nodes and their drains."""
 
 from typing import Optional
@@ -17,19 +18,19 @@ class Drain(Answer):
 
     id: int
     state: str
-    """running, done, partly (the node still has some switches) or cancelled."""
+    """running, done, partly (some switches are still the node's) or cancelled."""
     occasion: str
-    """maintenance (an operator asked), or leaving (the process was asked to end)."""
+    """maintenance (an operator asked), or leaving (its process was asked to end)."""
     planned: int
-    """Switches that the node served at the beginning."""
+    """Switches that it served at the beginning."""
     moved: int
-    """Switches that have another owner since."""
+    """Switches that have moved."""
     left: int
-    """Switches that the node still serves."""
+    """Switches that it still serves."""
     failed: int
-    """Aborted moves, repetitions included."""
+    """Moves that were aborted, repetitions included."""
     failures: list[FailedMove]
-    """The last aborted moves, oldest first."""
+    """The last of them, oldest first."""
     parallel: int
     """Switches that move at the same time."""
     deadline_ms: int
@@ -43,7 +44,10 @@ class Node(Answer):
 
     id: int
     state: str
-    """up, cordoned, draining, left (stopped in order), down, unknown (never registered), or unreachable."""
+    """up, cordoned, draining, left (stopped cleanly), down, unknown for a member that never registered. A node
+    without a majority says what it sees: unreachable, empty (runs without its data), or waiting (runs, and cannot
+    register).
+    """
     raft: str
     """leader, follower, learner (still catching up), or none for a node that is no member."""
     owned: int
@@ -61,18 +65,19 @@ class Node(Answer):
     http: str
     """Address for metrics and health checks."""
     cordoned: bool
-    """Whether it receives no more switches."""
+    """Whether it is given no switch until an operator says otherwise, in whatever state."""
     drain: Optional[Drain]
+    """The drain that runs."""
     version: str
-    """Release that it runs, or empty if the answering node does not know."""
+    """Its release, like 0.2.0; empty if the answering node does not know it."""
     supports: int
-    """Highest cluster level that this release supports, or 0 if the answering node does not know."""
+    """The highest cluster level that this release supports; 0 if that is not known."""
     awaited: int = 0
     """Switches that it had before its restart, and that are expected to connect to it again."""
     name: str = ""
-    """Its lasting name, or empty if it has only a number."""
+    """Its lasting name; empty if it has only a number."""
     voter: Optional[bool] = None
-    """Whether it votes; None from releases before 0.4, where every follower does."""
+    """Whether it votes; absent from releases before 0.4, where every follower does."""
 
 
 class Cordon(Answer):
@@ -89,7 +94,9 @@ class NodeDetails(Answer):
     answered_by: int
     applied: int
     node: Node
+    """Its drain is the running one, or the last."""
     cordon: Optional[Cordon]
+    """Who cordoned it."""
 
 
 class PlannedMove(Answer):
@@ -98,7 +105,7 @@ class PlannedMove(Answer):
     dpid: str
     to: int
     name: Optional[str]
-    """Name of the switch, like s16."""
+    """Name of the switch's bridge in Mininet, like s16, if its datapath id was counted."""
 
 
 class DrainPlan(Answer):
@@ -109,5 +116,6 @@ class DrainPlan(Answer):
     drain: Optional[int]
     """Number of the drain; none in a dry run."""
     moves: list[PlannedMove]
+    """Where each switch goes, as it was planned at the beginning."""
     moving: list[str]
-    """Datapath ids of switches that a migration already moves."""
+    """Switches that a migration moves already."""

@@ -1,8 +1,9 @@
+# Generated from controller/proto/admin.proto by python/generate.sh. Do not edit.
 """Switches, their sessions and their counters."""
 
 from typing import Optional
 
-from msgspec import field
+import msgspec
 
 from .answer import Answer
 
@@ -20,21 +21,21 @@ class Switch(Answer):
     connected: list[int]
     """Nodes that have a session with it."""
     migration: Optional[int]
-    """Migration that moves it now."""
+    """Migration that is moving it."""
     equals: list[int]
-    """Nodes that have the role EQUAL."""
+    """Nodes that are to be EQUAL there: hot peers, and an owner in a group without a master."""
     tenant: str
-    """Tenant that it belongs to, or empty."""
+    """Its tenant; empty for none."""
     pinned: Optional[str]
     """Name that its certificate must have."""
     name: Optional[str]
-    """Name like s16, unless the datapath id is made from a MAC address."""
-    next_standbys: list[int] = field(default_factory=list)
+    """Name of its bridge in Mininet, like s16, if its datapath id was counted."""
+    next_standbys: list[int] = msgspec.field(default_factory=list)
     """Nodes that become standbys once they are in step."""
     forwarding: str = ""
-    """switched if it forwards by itself, otherwise reactive; empty from older releases."""
+    """switched if it forwards and floods by itself, otherwise reactive."""
     bridge: Optional[str] = None
-    """Name of its bridge in Open vSwitch, as Mininet calls it."""
+    """The name that the switch gives its bridge; only in lists, and if the answering node has a session with it."""
 
 
 class Guest(Answer):
@@ -75,41 +76,43 @@ class Session(Answer):
     version: str
     """OpenFlow version, like 1.3."""
     role: str
-    """Role that the switch last reported: master, slave, equal, or nochange before the first report."""
+    """Role that the switch last reported: master, slave, equal, or nochange before any report."""
     generation_id: Optional[int]
-    """Generation id that the switch last reported."""
+    """Generation id that the switch last reported, if any."""
     gate: str
-    """What happens to packet-ins: process, buffer, shadow or discard."""
+    """How packet-ins are handled: process, buffer, shadow or discard."""
     connected_for_ms: int
     packet_ins: int
     fenced: int
     """Messages that the fence held back."""
     ports: int
     shed: int
-    """Packet-ins beyond the limit of the switch, which nobody answers."""
+    """Packet-ins that were shed above the switch's limit."""
     ceiling: Optional[int]
-    """Packet-ins a second that are answered at most; absent without a limit."""
+    """The current limit in packet-ins a second, if any."""
     lacks: list[str]
-    """Guarantees that the switch has not given: roles, generation-ids or role-status."""
+    """Guarantees that the switch has not given on this session: roles, generation-ids, role-status."""
     guest: Optional[Guest] = None
-    """How the node's guest serves this switch."""
+    """How the node's guest serves this switch; absent without a guest."""
     delivery: str = ""
-    """The delivery that this session can give."""
+    """The delivery that this session can give, and why that is less than the settings ask for."""
     limitation: str = ""
     """Why that is less than the settings ask for."""
     is_in_step: bool = False
     """Whether the node knows which packet-ins are answered."""
     replayed: int = 0
+    """Packet-ins that the node replayed when it took the switch over."""
     gaps: int = 0
+    """Times that a crash could lose or repeat packet-ins in spite of the settings."""
 
 
 class Seat(Answer):
-    """A node's place at a switch."""
+    """A node's session with a switch."""
 
     node: int
     session: Optional[Session]
     error: Optional[str]
-    """Why the node did not report its session."""
+    """Why the session could not be read."""
 
 
 class Lack(Answer):
@@ -118,6 +121,7 @@ class Lack(Answer):
     guarantee: str
     """roles, generation-ids or role-status."""
     consequence: str
+    """What follows from its absence, in words."""
 
 
 class Delivery(Answer):
@@ -127,8 +131,9 @@ class Delivery(Answer):
     """What the settings ask for: best-effort, at-least-once or exactly-once."""
     in_force: str
     why: str
-    """Why less is in force."""
+    """Why less is in force, in words."""
     replayed: int
+    """Sums over the present sessions."""
     gaps: int
 
 
@@ -145,7 +150,9 @@ class Settings(Answer):
     protocol: str
     """The protocol of drains, groups of moves and the balancer."""
     delivery: str
+    """How often a packet-in is answered if its owner crashes: best-effort, at-least-once or exactly-once."""
     switches: list[SwitchSettings]
+    """Switches with a delivery of their own."""
     standbys: str = "all"
     """Most standbys of a switch: 1, 2 or all."""
 
@@ -157,20 +164,24 @@ class SwitchDetails(Answer):
     applied: int
     switch: Switch
     seats: list[Seat]
+    """One of each connected node."""
     lacks: list[Lack]
+    """Guarantees that the switch does not give, as far as any of these nodes has seen."""
     delivery: Optional[Delivery] = None
+    """Absent from older releases."""
 
 
 class Change(Answer):
     """A change of a switch's owner."""
 
     token: int
-    """First token of the new owner."""
-    from_: Optional[int] = field(name="from")
+    """Token from which it holds."""
+    from_: Optional[int] = msgspec.field(name="from")
     to: int
     cause: str
     """assigned, migrated, rolled-back, owner-died, owner-left or channel-lost."""
     migration: Optional[int]
+    """The migration that caused it."""
     actor: str
     reason: str
     at_ms: int
@@ -180,53 +191,56 @@ class Counted(Answer):
     """A flow, port, table, group, meter or queue of a switch, with its counters."""
 
     what: str
-    """A flow as `ovs-ofctl` writes it, or a number."""
+    """A flow as ovs-ofctl writes it, without its cookie, or a number."""
     whose: str
-    """Of a flow: declared, baton, application, or foreign (of another program)."""
+    """Of a flow: declared, baton, application, or foreign for those of other programs, of other clusters and of
+    applications that have left the chain.
+    """
     counters: dict[str, int]
-    """By name, like packets or rx_dropped; what the switch does not count is absent."""
+    """By name, like packets, bytes or rx_dropped; what a switch does not count is absent."""
     name: str
-    """Of a flow: its table, priority and match."""
+    """For a flow: its default name, made of table, priority and match."""
     cookie: str
     """Of a flow, in hexadecimal."""
     application: str
-    """Of an application's flow: the name of the application."""
+    """Of an application's flow: the application's name."""
     entry: str = ""
-    """Of a service's flow: the name of its entry, like services/addresses/web."""
+    """Of a flow that carries out an entry of a service: the entry's name, like services/addresses/web."""
 
 
 class RoundTrip(Answer):
-    """The shortest round trip between a switch and a node."""
+    """The shortest round trip between a switch and a node in their session."""
 
     node: int
     ms: int
 
 
 class Load(Answer):
-    """Packet-ins that a switch has sent to its owner in the present session."""
+    """The load of a switch on the node that serves it, since their session began."""
 
     node: int
     dpid: str
     packet_ins: int
     shed: int
-    """Packet-ins beyond the limit of the switch, which nobody answers."""
+    """Packet-ins that were shed above the switch's limit."""
     packet_ins_per_s: float
-    """Smoothed over about 5 seconds, as are the following."""
+    """The rest is smoothed over the last 5 seconds or so."""
     shed_per_s: float
     messages_per_s: float
+    """OpenFlow messages in both directions."""
     processor: float
     """Share of one processor that its packet-ins take, at the node and at its guest."""
     guest_ms: int = 0
-    """Time that the guest has spent on its packet-ins."""
+    """The time that the guest has spent on its packet-ins."""
     backlog: int = 0
     """Packet-ins that wait for an answer now."""
     wait_ms: int = 0
     """How long the oldest of them has waited."""
     offered_per_s: float = 0.0
-    """Packet-ins that have arrived in about the last second, and were not shed."""
+    """Packet-ins that have arrived in the last second or so, and were not shed."""
     service_us: float = 0.0
-    """Time that each takes the node."""
+    """The time that each takes the node."""
     demand: float = 0.0
     """Their product: the share of the node that the switch asks for."""
-    round_trips: list[RoundTrip] = field(default_factory=list)
-    """Those that take a millisecond or more."""
+    round_trips: list[RoundTrip] = msgspec.field(default_factory=list)
+    """The switch's round trips to nodes, if they take a millisecond or more."""
