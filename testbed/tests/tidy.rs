@@ -13,7 +13,7 @@ use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
-const DEPENDENCIES: [(&str, &str); 27] = [
+const DEPENDENCIES: [(&str, &str); 29] = [
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
     ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
@@ -43,12 +43,16 @@ const DEPENDENCIES: [(&str, &str); 27] = [
         thiserror time tokio-rustls tokio-stream tokio tracing x509-parser tempfile"),
     ("controller/proto", "platform baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
         tokio-rustls tokio tonic-prost tonic"),
-    // With `tracing-appender`, no heartbeat waits for a slow reader of the log. `mediatype` reads `Accept`.
-    // The locks of `parking_lot` have no poisoning, and `prometheus-client` builds it anyway.
-    ("controller/node", "openflow ovsdb tables network migration guest balance consensus platform baton-app baton-pki
-        baton-proto aws-lc-rs axum bytes getrandom mediatype parking_lot procfs-core prometheus-client prost rustls serde
-        serde_json strsim thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
-        tracing-subscriber tracing"),
+    // `mediatype` reads `Accept`. The locks of `parking_lot` have no poisoning, and `prometheus-client` builds it anyway.
+    ("controller/common", "openflow tables network ovsdb migration guest balance consensus platform baton-app baton-pki
+        baton-proto axum bytes mediatype parking_lot procfs-core prometheus-client prost rustls serde serde_json strsim
+        thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-subscriber tracing"),
+    ("controller/sessions", "openflow network migration guest consensus platform baton-app baton-common baton-pki
+        baton-proto aws-lc-rs bytes getrandom parking_lot thiserror tokio-rustls tokio tonic tracing"),
+    // With `tracing-appender`, no heartbeat waits for a slow reader of the log.
+    ("controller/node", "openflow tables network ovsdb migration balance consensus platform baton-app baton-common
+        baton-pki baton-proto baton-sessions getrandom parking_lot prost serde_json thiserror tokio-stream tokio toml
+        tonic tracing-appender tracing-subscriber tracing"),
     // `postcard` measures log commands. `rustix` gives the host name.
     ("controller/server", "openflow tables network migration balance consensus platform baton-app baton-pki baton-proto
         baton-node axum base64 bytes form_urlencoded getrandom hyper-util postcard prost rustix
@@ -299,7 +303,16 @@ fn nothing_branches_on_the_name_of_a_protocol() {
     let mut files = 0;
     for (path, text) in sources() {
         let is_test = path.iter().any(|part| part == "tests" || part == "tests.rs");
-        let is_node = within(&path, &["migration/src", "controller/node", "controller/server"]);
+        let is_node = within(
+            &path,
+            &[
+                "migration/src",
+                "controller/common",
+                "controller/sessions",
+                "controller/node",
+                "controller/server",
+            ],
+        );
         if is_node && !is_test && !within(&path, &["migration/src/protocol"]) {
             let runs_tables = within(&path, &["migration/src/engine", "migration/src/seat"]);
             assert_eq!(

@@ -7,7 +7,6 @@ use crate::audit::{Audit, Principal};
 use crate::cluster::address_change;
 use crate::cluster::bootstrap;
 use crate::cluster::hosts::{decode, encode, split};
-use crate::cluster::keys::{ANNOUNCE_INTERVAL, Discovery};
 use crate::cluster::membership::{self, Membership};
 use crate::cluster::proposal::Requester;
 use crate::cluster::refusals::Refusals;
@@ -31,6 +30,7 @@ use baton_proto::peer::{
     SessionRequest, StandingReply, StandingRequest, SwitchAnswer, SwitchQuestion,
 };
 use baton_proto::peer::{Busy, Digests, DigestsRequest};
+use baton_sessions::keys::{ANNOUNCE_INTERVAL, Discovery};
 use consensus::{Admitted, Consensus, Newcomer};
 use migration::NodeId;
 use migration::ownership::{Level, Ownership};
@@ -88,6 +88,16 @@ const KEEP_ALIVE: Duration = Duration::from_secs(2);
 const FEW_PEERS: usize = 8;
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 const LARGE_PAYLOAD: usize = 16 << 10;
+
+impl baton_sessions::Peers for Peers {
+    fn send(&self, to: NodeId, message: HandOver) {
+        self.send(to, message);
+    }
+
+    fn recipients(&self) -> Vec<NodeId> {
+        self.recipients()
+    }
+}
 
 impl Peers {
     pub(crate) fn new(

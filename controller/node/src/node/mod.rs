@@ -10,18 +10,15 @@ mod service;
 mod shutdown;
 mod traces;
 
-use crate::admission;
 use crate::alarms::{self, Alarms};
 use crate::audit::{self, Audit};
 use crate::backup;
 use crate::balancing;
 use crate::clock::Clock;
 use crate::cluster::address_change;
-use crate::cluster::advances::Advances;
 use crate::cluster::bootstrap;
 use crate::cluster::feed::{self, Feed};
 use crate::cluster::joining::{self, Join};
-use crate::cluster::keys::Discovery;
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::named::{Enrolments, invite_seeds, removal, update_roster};
@@ -30,16 +27,13 @@ use crate::cluster::releases::{self, Releases};
 use crate::cluster::succession::{self, Replaced, Succession};
 use crate::config::{Config, Port};
 use crate::disk::{self, Shortage};
-use crate::guest::{self, Versions};
 use crate::health::Monitor;
 use crate::log_target;
 use crate::logging;
 use crate::metrics::Metrics;
 use crate::registry::{Apps, Registry};
-use crate::session::{self, MigrationSlots};
 use crate::tasks::failures::{self, Leader};
-use crate::tasks::links::{self, Links};
-use crate::tasks::load::{self, Load};
+use crate::tasks::load;
 use crate::tasks::presence::{self, Reporter};
 use crate::tasks::{
     drain, expiry, groups, hosts, leader_clock, other_cluster, reach, replicas, routes, suspicion,
@@ -50,6 +44,11 @@ use crate::transport::listener::{self, Bounds, Listener};
 use crate::transport::security::Security;
 pub use api::{Api, Handles, Serving};
 use baton_pki::tls::MaterialError;
+use baton_sessions::admission;
+use baton_sessions::guest::{self, Versions};
+use baton_sessions::keys::Discovery;
+use baton_sessions::links::{self, Links};
+use baton_sessions::{Advances, Load, MigrationSlots};
 use consensus::{Consensus, Failed, Observer, Revision, StateChange, Tasks};
 use migration::NodeId;
 use migration::ownership::{AlarmKind, Ownership};
@@ -412,7 +411,7 @@ async fn serve(
     tasks.spawn("lineage", succession::announce(member.clone()));
     let (is_current, not_replaced) = oneshot::channel::<()>();
     let (may_serve, serves) = oneshot::channel::<()>();
-    let dependencies = session::Dependencies {
+    let dependencies = baton_sessions::Dependencies {
         config: config.clone(),
         security,
         clock,
@@ -436,7 +435,7 @@ async fn serve(
     if let Some((socket, settings)) = manager {
         crate::ovsdb::start(socket, settings, Arc::clone(&dependencies), &threads.doors);
     }
-    let sessions = session::listen(openflow, dependencies, threads.sessions.clone());
+    let sessions = baton_sessions::listen(openflow, dependencies, threads.sessions.clone());
     threads.doors.spawn(tasks.named("switch listener", async {
         if serves.await.is_ok() && not_replaced.await.is_ok() {
             sessions.await;

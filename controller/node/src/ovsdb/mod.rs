@@ -7,8 +7,8 @@ mod pool;
 
 use crate::config::{Config, Ovsdb, Port};
 use crate::registry::Registry;
-use crate::session::Dependencies;
 use crate::transport::listener::{self, Bounds, Connection, Eviction, Listener};
+use baton_sessions::Dependencies;
 use ovsdb::Settings;
 use platform::net::TcpListener;
 use pool::Pool;

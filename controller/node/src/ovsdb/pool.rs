@@ -2,9 +2,9 @@
 
 use crate::clock::next_round;
 use crate::cluster::query::{Peer, ask_each, peer_of};
-use crate::session::Dependencies;
 use baton_pki::tls::Identity;
 use baton_proto::peer::{OvsdbReply, OvsdbRequest};
+use baton_sessions::Dependencies;
 use consensus::StateChange;
 use migration::NodeId;
 use migration::ownership::{Level, Ownership};

@@ -23,7 +23,6 @@ pub(crate) mod failures;
 pub(crate) mod groups;
 pub(crate) mod hosts;
 pub(crate) mod leader_clock;
-pub(crate) mod links;
 pub(crate) mod load;
 mod moves;
 pub(crate) mod other_cluster;

@@ -1,0 +1,143 @@
+//! The handle through which this node's own tasks read the replicated log and propose to it.
+
+use crate::clock::Clock;
+use crate::feed::Feed;
+use crate::log_target;
+use crate::metrics::Metrics;
+use consensus::{Consensus, Lease, ProposeError};
+use migration::NodeId;
+use migration::ownership::{Command, Op, Refusal, Reply};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use tokio::runtime::Handle;
+use tokio::task::JoinHandle;
+
+/// A cheap handle to the log.
+#[derive(Clone)]
+pub struct Log {
+    /// This node.
+    pub id: NodeId,
+    /// Reads the replicated state.
+    pub consensus: Consensus,
+    /// Permits this node to act on its switches.
+    pub lease: Lease,
+    /// Reports what each applied entry has changed.
+    pub feed: Feed,
+    clock: Clock,
+    metrics: Metrics,
+    runtime: Handle,
+    incarnation: Arc<Incarnation>,
+}
+
+/// This incarnation of the node.
+struct Incarnation {
+    boot: AtomicU64,
+    /// Whether the node is stopping, and no longer reports its state.
+    leaving: AtomicBool,
+}
+
+impl Log {
+    /// Returns the handle. Background proposals run on the caller's runtime.
+    pub fn new(
+        id: NodeId,
+        consensus: Consensus,
+        feed: Feed,
+        clock: Clock,
+        metrics: Metrics,
+    ) -> Self {
+        let incarnation =
+            Incarnation { boot: AtomicU64::new(clock.unix_us()), leaving: AtomicBool::new(false) };
+        let (lease, runtime) = (consensus.lease(), Handle::current());
+        Self {
+            id,
+            consensus,
+            lease,
+            feed,
+            clock,
+            metrics,
+            runtime,
+            incarnation: Arc::new(incarnation),
+        }
+    }
+
+    /// Returns the boot id, which grows with each incarnation.
+    pub fn boot(&self) -> u64 {
+        self.incarnation.boot.load(Ordering::Relaxed)
+    }
+
+    /// Starts a new incarnation, after the cluster has declared this one dead.
+    pub fn next_incarnation(&self) -> u64 {
+        self.incarnation.boot.fetch_add(1, Ordering::Relaxed) + 1
+    }
+
+    /// Returns whether this node is stopping.
+    pub fn is_leaving(&self) -> bool {
+        self.incarnation.leaving.load(Ordering::SeqCst)
+    }
+
+    /// Stops this node's reports to the log.
+    pub fn begin_to_leave(&self) {
+        self.incarnation.leaving.store(true, Ordering::SeqCst);
+    }
+
+    /// Proposes `op` in this node's name, and waits until it is carried out.
+    pub async fn propose(&self, op: Op) -> Result<Reply, ProposeError> {
+        self.measured(self.consensus.propose(self.command(op))).await
+    }
+
+    /// Proposes `ops` one after the other, until one is refused.
+    pub async fn propose_all(&self, ops: Vec<Op>) -> Result<Result<(), Refusal>, ProposeError> {
+        for op in ops {
+            if let Err(refusal) = self.propose(op).await?.result {
+                return Ok(Err(refusal));
+            }
+        }
+        Ok(Ok(()))
+    }
+
+    /// Proposes `op` as the leader; it is void once another node leads.
+    pub async fn decide(&self, op: Op) -> Result<Reply, ProposeError> {
+        self.measured(self.consensus.propose_as_leader(self.command(op))).await
+    }
+
+    /// Proposes `op` as the leader, on behalf of `actor`.
+    pub async fn decide_for(&self, actor: String, op: Op) -> Result<Reply, ProposeError> {
+        let command = Command { actor, ..self.command(op) };
+        self.measured(self.consensus.propose_as_leader(command)).await
+    }
+
+    /// Spawns a supervised task on the log's runtime, where a busy API cannot delay it.
+    pub fn spawn(&self, name: &str, task: impl Future<Output = ()> + Send + 'static) {
+        self.runtime.spawn(self.consensus.tasks().named(name, task));
+    }
+
+    /// Proposes `op` without waiting for the result.
+    pub fn propose_in_background(&self, op: Op) -> JoinHandle<()> {
+        let log = self.clone();
+        self.runtime.spawn(async move {
+            match log.propose(op).await {
+                Ok(Reply { result: Err(refusal), .. }) => {
+                    tracing::info!(target: log_target::CLUSTER_LOG, %refusal, "the log refused a step of a migration");
+                }
+                Ok(_) => {}
+                Err(error) => tracing::warn!(target: log_target::CLUSTER_LOG, %error, "a step of a migration is not in the log yet"),
+            }
+        })
+    }
+
+    async fn measured<R>(&self, proposal: impl Future<Output = R>) -> R {
+        let started = std::time::Instant::now();
+        let reply = proposal.await;
+        self.metrics.committed(started.elapsed().as_secs_f64());
+        reply
+    }
+
+    fn command(&self, op: Op) -> Command {
+        Command {
+            actor: format!("node {}", self.id),
+            at_ms: self.clock.unix_ms(),
+            origin: None,
+            op,
+        }
+    }
+}

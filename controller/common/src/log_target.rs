@@ -1,0 +1,43 @@
+//! Targets of a node's log lines. Operators filter by them, so they stay the same when code moves.
+
+#![allow(missing_docs, reason = "each value says what its name would")]
+
+pub const ALARMS: &str = "controller::alarms";
+pub const AUDIT: &str = "controller::audit";
+pub const BACKUP: &str = "controller::backup";
+pub const BALANCING: &str = "controller::balancing";
+pub const CLUSTER_LOG: &str = "controller::cluster::log";
+pub const DECLARED: &str = "controller::session::declared";
+pub const DEPARTURE: &str = "controller::node::departure";
+pub const DISK: &str = "controller::disk";
+pub const DRAIN: &str = "controller::rounds::drain";
+pub const FAILURES: &str = "controller::rounds::failures";
+pub const FOUNDING: &str = "controller::cluster::founding";
+pub const GROUPS: &str = "controller::rounds::groups";
+pub const GRPC: &str = "controller::entrance::grpc";
+pub const GUEST_DRIVER: &str = "controller::session::guest_desk";
+pub const GUEST_LINK: &str = "controller::guest::link";
+pub const HOSTING: &str = "controller::session::hosting";
+pub const HOSTS: &str = "controller::registry::hosts";
+pub const INCOMING: &str = "controller::entrance::grpc::incoming";
+pub const JOINING: &str = "controller::cluster::joining";
+pub const LINKS: &str = "controller::rounds::links";
+pub const LISTENER: &str = "controller::entrance::door";
+pub const LOG_LIMIT: &str = "controller::logging::limit";
+pub const MOVES: &str = "controller::rounds::moves";
+pub const MOVING: &str = "controller::cluster::moving";
+pub const NODE: &str = "controller::node";
+pub const OUTBOX: &str = "controller::session::outbox";
+pub const OVSDB: &str = "controller::ovsdb";
+pub const PEERS: &str = "controller::cluster::peers";
+pub const PRESENCE: &str = "controller::rounds::presence";
+pub const REFUSED: &str = "controller::entrance::door::refused";
+pub const RELEASES: &str = "controller::cluster::releases";
+pub const RELOAD: &str = "controller::node::reload";
+pub const RESTORED: &str = "controller::audit::restored";
+pub const SECURITY: &str = "controller::entrance::security";
+pub const SERVICE: &str = "controller::node::service";
+pub const SESSION: &str = "controller::session::task";
+pub const SESSION_EVENTS: &str = "controller::session::news";
+pub const SUSPICIONS: &str = "controller::session::suspicions";
+pub const APPS: &str = "controller::apps";

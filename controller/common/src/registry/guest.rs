@@ -1,0 +1,102 @@
+//! How the node's guest serves each switch, as the rest of the node sees it.
+
+use super::{Registry, SharedState};
+use crate::clock::millis;
+use baton_proto::admin::Guest;
+use guest::{Count, Disagreement, State};
+use migration::NodeId;
+use openflow::{Dpid, Role};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+/// What an operator can see of the guest at one switch.
+#[derive(Clone, Debug, Default)]
+pub struct GuestView {
+    /// How it serves the switch.
+    pub state: State,
+    /// Why it is behind or down.
+    pub why: String,
+    /// For how long it has left an echo request unanswered.
+    pub behind: Duration,
+    /// Where it differs from the switch.
+    pub disagreement: Disagreement,
+    /// Messages since the session with the switch began, in the order of [`Count::ALL`].
+    pub counts: [u64; Count::ALL.len()],
+}
+
+impl Registry {
+    /// Returns the registry of a node that has a guest at this address, or none, and these applications.
+    #[doc(hidden)]
+    pub fn with(guest: Option<SocketAddr>, apps: super::Apps) -> Self {
+        Self { guest, apps, ..Self::default() }
+    }
+
+    /// Returns whether the node has a guest.
+    #[inline]
+    pub fn has_guest(&self) -> bool {
+        self.guest.is_some()
+    }
+
+    /// Returns the guest at every switch.
+    #[doc(hidden)]
+    pub fn guests(&self) -> Vec<GuestView> {
+        self.sessions.lock().values().filter_map(|session| session.shared.guest()).collect()
+    }
+
+    /// Returns whether the log should hear at once that the guest or an application has failed at a switch. An `EQUAL` node waits
+    /// as after a lost connection: its last writes could otherwise arrive after those of the next owner.
+    #[doc(hidden)]
+    pub fn leaves_at_once(&self, dpid: Dpid) -> bool {
+        let leaves = |shared: &SharedState| {
+            let has_failed = shared.app_obstacle.lock().is_some()
+                || shared.guest().is_some_and(|view| view.state >= State::Behind);
+            has_failed && shared.status.lock().role != Role::Equal
+        };
+        self.sessions.lock().get(&dpid).is_some_and(|session| leaves(&session.shared))
+    }
+
+    /// Returns the guest of `node`, which is this one, summed up over all switches.
+    pub fn own_guest(&self, node: NodeId) -> Option<Guest> {
+        Some(sum(node, self.guest?, &self.guests()))
+    }
+}
+
+impl SharedState {
+    #[doc(hidden)]
+    pub fn set_guest(&self, view: &GuestView) {
+        if let Some(shown) = &self.guest {
+            shown.lock().clone_from(view);
+        }
+    }
+
+    pub(super) fn guest(&self) -> Option<GuestView> {
+        Some(self.guest.as_ref()?.lock().clone())
+    }
+
+    /// Returns whether the node could answer the switch's packet-ins.
+    pub(super) fn can_serve(&self) -> bool {
+        self.app_obstacle.lock().is_none()
+            && self.guest().is_none_or(|view| view.state == State::Connected)
+    }
+}
+
+pub(super) fn sum(node: NodeId, address: SocketAddr, views: &[GuestView]) -> Guest {
+    let worst = views.iter().max_by_key(|view| view.state);
+    let differing = views.iter().map(|view| &view.disagreement).find(|it| it.objects > 0);
+    let total = |count: Count| views.iter().map(|view| view.counts[count as usize]).sum();
+    Guest {
+        node: node.0,
+        address: address.to_string(),
+        state: worst.map_or("idle", |view| view.state.name()).to_owned(),
+        why: worst.map(|view| view.why.clone()).unwrap_or_default(),
+        switches: views.len() as u64,
+        connected: views.iter().filter(|view| view.state == State::Connected).count() as u64,
+        behind_ms: views.iter().map(|view| millis(view.behind)).max().unwrap_or_default(),
+        suppressed: total(Count::Suppressed),
+        replayed: total(Count::Replayed),
+        forwarded: total(Count::Forwarded),
+        dropped: total(Count::Dropped),
+        disagreements: views.iter().map(|view| view.disagreement.objects).sum(),
+        disagreement: differing.map(|it| it.example.clone()).unwrap_or_default(),
+    }
+}

@@ -1,0 +1,36 @@
+//! Notices that another controller takes a switch from its owner again and again.
+
+use baton_common::alarms::Alarms;
+use migration::ownership::{AlarmKind, Subject};
+use openflow::{Dpid, Role};
+use std::time::{Duration, Instant};
+
+/// When this node has lost the role `MASTER` outside of hand-overs, since the log gave it the switch.
+#[derive(Debug, Default)]
+pub(crate) struct Demotions {
+    is_master: bool,
+    recent: Vec<Instant>,
+}
+
+impl Demotions {
+    /// Follows the role that the switch reports, and raises the alarm.
+    pub(crate) fn count(&mut self, dpid: Dpid, role: Role, is_party: bool, alarms: &Alarms) {
+        let Self { is_master, recent } = self;
+        let was_master = std::mem::replace(is_master, role == Role::Master);
+        if !was_master || role != Role::Slave || is_party {
+            return;
+        }
+        recent.retain(|at| at.elapsed() < WINDOW);
+        recent.push(Instant::now());
+        if recent.len() >= TOO_OFTEN {
+            recent.remove(0);
+            let switch = Subject::Switch(dpid);
+            alarms.raise_for(switch, AlarmKind::OtherCluster, TEXT.to_owned(), WINDOW);
+        }
+    }
+}
+
+const TEXT: &str = "another cluster or controller takes the role MASTER again and again; \
+    next: list the switch's controllers with ovs-vsctl get-controller BRIDGE, and stop or remove those that baton node list lacks";
+const TOO_OFTEN: usize = 3;
+const WINDOW: Duration = Duration::from_secs(20);

@@ -1,0 +1,329 @@
+//! Connects a seat to a real node: the switch's connection, the clock, the lease, the log, other nodes.
+
+mod apps;
+mod events;
+mod findings;
+
+use crate::anomalies::Anomalies;
+use crate::app_links::AppLinks;
+use crate::declared::{Now, Reader};
+use crate::demotions::Demotions;
+use crate::dependencies::Dependencies;
+use crate::directory::Snapshots;
+use crate::links::Kind;
+use crate::round_trip::RoundTrip;
+use crate::setup::{Builder, Inputs};
+use crate::switch_io::SwitchIo;
+use crate::timers;
+use baton_common::clock::unix_ms;
+use baton_common::registry::{Ceiling, HostEvent, SharedState};
+use migration::NodeId;
+use migration::delivery::Delivery;
+use migration::ownership::{Op, Ownership};
+use migration::seat::{Disposition, Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
+use network::declared::Target;
+use network::{AppEvent, Directory, Keyring, Station, Stats, Topology};
+use openflow::{Answer, Dpid, Message, Xid};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::sync::OwnedSemaphorePermit;
+
+/// The driver's state between calls.
+pub(crate) struct DriverState {
+    pub(crate) dpid: Dpid,
+    /// What the rest of the node sees of the switch.
+    pub(crate) shared: Arc<SharedState>,
+    pub(crate) anomalies: Anomalies,
+    pub(crate) demotions: Demotions,
+    pub(crate) round_trip: RoundTrip,
+    pub(crate) apps: AppLinks,
+    /// Whether this node takes part in a hand-over.
+    pub(crate) is_party: bool,
+    /// Whether the seat has followed all that the log held when this session began.
+    pub(crate) knows_log: bool,
+    /// This session's cursor in the events of unplugged hosts.
+    unplugged: u64,
+    /// Where hosts are.
+    pub(crate) directory: Snapshots,
+    /// Held while this node is a candidate in a migration.
+    slot: Option<OwnedSemaphorePermit>,
+    declared: Reader,
+    target: Builder,
+}
+
+/// The node, as a seat sees it during one call.
+pub(crate) struct Driver<'a> {
+    pub(crate) io: &'a mut SwitchIo,
+    pub(crate) state: &'a mut DriverState,
+}
+
+impl DriverState {
+    pub(crate) fn new(dpid: Dpid, shared: Arc<SharedState>, node: &Dependencies) -> Self {
+        let unplugged = node.registry.unplugged.count();
+        let (anomalies, declared) = (Anomalies::default(), Reader::default());
+        let directory = Snapshots::new(node.registry.hosts.watch());
+        Self {
+            dpid,
+            shared,
+            anomalies,
+            demotions: Default::default(),
+            round_trip: Default::default(),
+            apps: Default::default(),
+            is_party: false,
+            knows_log: false,
+            unplugged,
+            directory,
+            slot: None,
+            declared,
+            target: Builder::default(),
+        }
+    }
+
+    /// Counts forged frames and excess floods, and raises an alarm if one is due.
+    pub(crate) fn report_anomalies(&mut self, stats: Stats, node: &Dependencies) {
+        self.anomalies.report(self.dpid, &self.shared, stats, node);
+    }
+}
+
+impl Driver<'_> {
+    /// Keeps all commands while a hand-over or a bundle may need them.
+    pub(crate) fn update_retention(&mut self) {
+        let has_bundles = self.state.shared.status().delivery == Delivery::ExactlyOnce;
+        self.io.out.keep_all(self.state.is_party || has_bundles);
+    }
+}
+
+impl Io for Driver<'_> {
+    fn me(&self) -> NodeId {
+        self.io.node.log.id
+    }
+
+    fn now(&self) -> Duration {
+        self.io.uptime
+    }
+
+    fn look_at_clock(&mut self) {
+        self.io.look_at_clock();
+    }
+
+    fn unix_us(&self) -> u64 {
+        self.io.node.clock.unix_us()
+    }
+
+    fn leader_us(&self) -> u64 {
+        self.io.node.registry.clock.unix_us()
+    }
+
+    fn has_lease(&self) -> bool {
+        self.state.knows_log && self.io.node.log.lease.is_valid()
+    }
+
+    fn had_lease(&self) -> bool {
+        self.state.knows_log && self.io.node.log.lease.is_valid_at(self.io.lease_now)
+    }
+
+    fn read<T>(&self, read: impl FnOnce(&Ownership) -> T) -> T {
+        self.io.node.log.consensus.read(read)
+    }
+
+    fn topology(&self) -> Arc<Topology> {
+        self.io.node.topology.borrow().clone()
+    }
+
+    fn declared(&mut self) -> Arc<Target> {
+        let dpid = self.state.dpid;
+        let (declared, withdrawn, policy, entries, level, restored_at_ms) = self.read(|state| {
+            (
+                state.declared().get(&dpid).cloned(),
+                state.withdrawn(dpid),
+                Arc::clone(state.policy()),
+                Arc::clone(state.entries()),
+                state.level(),
+                state.lineage().restored_at_ms.max(self.io.node.restored_at_ms),
+            )
+        });
+        let (shared, config) = (&self.state.shared, &self.io.node.config);
+        let port_names = Arc::clone(&shared.port_names.lock());
+        let now = Now { uptime: self.io.node.clock.elapsed(), unix_ms: unix_ms() };
+        self.state.declared.follow_restore(restored_at_ms);
+        let declared =
+            self.state.declared.read(dpid, declared, withdrawn, Arc::clone(&port_names), now);
+        let inputs = Inputs {
+            dpid,
+            version: shared.version,
+            is_open_vswitch: shared.status().is_open_vswitch,
+            has_guest: config.guest.address.is_some(),
+            table: config.flow_tables.of(dpid),
+            port_names,
+            level,
+            is_restored: restored_at_ms > 0,
+            policy,
+            entries,
+            now: now.uptime,
+        };
+        self.state.target.build(declared, inputs)
+    }
+
+    fn keys(&self) -> Arc<Keyring> {
+        self.io.node.discovery.keys()
+    }
+
+    fn unplugged(&mut self) -> Vec<Arc<[Station]>> {
+        self.io.node.registry.unplugged.since(&mut self.state.unplugged)
+    }
+
+    fn new_directory(&mut self) -> Option<Arc<Directory>> {
+        self.state.directory.next(self.io.uptime)
+    }
+
+    fn load(&self) -> u32 {
+        self.io.node.load.permille()
+    }
+
+    fn excess(&self) -> Excess {
+        let shared = &self.state.shared;
+        let ceiling = Ceiling::configured(&self.io.node.config.admission).min(shared.ceiling.get());
+        Excess { shed: shared.shed.load(Ordering::Relaxed), per_second: ceiling.per_second() }
+    }
+
+    fn guest_hears_all(&self) -> bool {
+        self.io.node.config.guest.hears_all
+    }
+
+    fn waiting(&self) -> Duration {
+        self.io.node.load.waiting().unwrap_or_default()
+    }
+
+    fn send(&mut self, message: &Message) -> Xid {
+        let xid = self.io.send(message);
+        self.state.round_trip.sent(message, xid);
+        xid
+    }
+
+    fn send_command(&mut self, message: &Message) -> Xid {
+        self.io.send_command(message)
+    }
+
+    fn answer(&mut self, answer: Answer<'_>) -> Xid {
+        self.io.tally.sent(&self.io.node.metrics, answer.kind().name());
+        self.io.out.answer(answer)
+    }
+
+    fn take_back(&mut self, xid: Xid) -> Option<Message> {
+        self.io.out.take_back(xid)
+    }
+
+    fn forget_commands(&mut self) {
+        self.io.out.rotate();
+    }
+
+    fn set_timer(&mut self, timer: Timer, after: Duration) {
+        use migration::engine::Timer::{Answer, Forward, Proposal};
+        // These wait for the log, here and at another node.
+        let after = match timer {
+            Timer::Early | Timer::Engine(Answer | Forward | Proposal) => {
+                after + 2 * self.io.node.log.consensus.worst_delays().commit()
+            }
+            _ => after,
+        };
+        self.io.timers.set(timers::Timer::Seat(timer), after);
+    }
+
+    fn clear_timer(&mut self, timer: Timer) {
+        self.io.timers.clear(timers::Timer::Seat(timer));
+    }
+
+    fn tell(&mut self, to: NodeId, message: HandOver) {
+        self.io.node.peers.send(to, message);
+    }
+
+    fn propose(&mut self, op: Op) {
+        match op.into_advance() {
+            Ok(step) => self.io.node.advances.propose(step),
+            Err(op) => drop(self.io.node.log.propose_in_background(*op)),
+        }
+    }
+
+    fn propose_in_order(&mut self, ops: Vec<Op>) {
+        let log = self.io.node.log.clone();
+        // The seat reads the outcome in the log, and proposes again.
+        self.io
+            .node
+            .log
+            .spawn("write of an application", async move { drop(log.propose_all(ops).await) });
+    }
+
+    fn share_with_apps(&mut self) {
+        let node = &self.io.node;
+        node.registry.apps.slots.iter().for_each(|slot| slot.share(&node.log.consensus, None));
+    }
+
+    fn take_place(&mut self) -> Result<(), String> {
+        self.state.slot = Some(self.io.node.slots.take()?);
+        Ok(())
+    }
+
+    fn give_place_back(&mut self) {
+        self.state.slot = None;
+    }
+
+    fn nudge(&mut self) {
+        self.io.node.registry.nudge(self.state.dpid);
+    }
+
+    fn tell_cluster(&mut self, event: AppEvent) {
+        let (links, hosts) = (&self.io.node.links, &self.io.node.registry.hosts);
+        match event {
+            AppEvent::LinkSeen(link) => links.seen(Kind::Cable, link),
+            AppEvent::LinkLost(link) => links.lost(Kind::Cable, link),
+            AppEvent::PathSeen(path) => links.seen(Kind::Path, path),
+            AppEvent::PathLost(path) => links.lost(Kind::Path, path),
+            AppEvent::Unplugged(stations) => {
+                self.broadcast_unplugged(&stations);
+                hosts.notify(HostEvent::Left(self.state.dpid, stations));
+            }
+            AppEvent::HostSeen(seen) => hosts.notify(HostEvent::Seen(self.state.dpid, seen)),
+            AppEvent::HostsSilent(stations) => {
+                hosts.notify(HostEvent::Left(self.state.dpid, stations));
+            }
+            AppEvent::Thefts(flaps) => self.report_mac_flaps(&flaps),
+            AppEvent::Loops(loops) => self.report_loops(&loops),
+            AppEvent::AddressGone(station, address) => {
+                hosts.notify(HostEvent::GaveUp(station, address))
+            }
+            AppEvent::Duplicates(duplicates) => self.report_duplicates(&duplicates),
+            AppEvent::Switching(is_switching) => self.report_switching(is_switching),
+            AppEvent::Spares(ports) => self.propose(Op::Spares(self.state.dpid, ports)),
+            AppEvent::Refused(refusal) => self.report_refusal(refusal),
+        }
+    }
+
+    fn ask_app(&mut self, app: usize, input: baton_app::protocol::Input) {
+        self.state.apps.push(app, input);
+    }
+
+    fn show(&mut self, status: &SwitchStatus) {
+        let before = self.state.shared.set_status(*status);
+        if before.guarantees != status.guarantees {
+            self.log_guarantees(before.guarantees, status.guarantees);
+        }
+        if before.delivery != status.delivery {
+            self.update_retention();
+        }
+        // The log keeps these two.
+        if (before.generation, before.probed) != (status.generation, status.probed) {
+            self.io.node.registry.touch(self.state.dpid);
+        }
+    }
+
+    #[inline(always)]
+    fn report(&mut self, event: SeatEvent<'_>) {
+        match event {
+            // Both come with every packet-in, and skip the call.
+            SeatEvent::Heard(Disposition::Processed) => {}
+            SeatEvent::Processed => self.io.tally.packet_in(self.io.now),
+            event => self.handle_event(event),
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Connects a seat to the node's applications.
+
+use super::Driver;
+use baton_common::clock::millis;
+use baton_common::log_target;
+use baton_common::registry::Replies;
+use migration::apps::chain::Presence;
+use migration::ownership::{AlarmKind, Subject};
+use migration::seat::{Obstacle, Seat};
+use network::Forwarding;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// A seat ticks so often while a question is open.
+const TICK: Duration = Duration::from_millis(100);
+/// Timeouts after which an application that shows signs of life must have answered an event.
+const PATIENCE: u32 = 10;
+
+impl Driver<'_> {
+    pub(crate) fn start_apps(&mut self, seat: &mut Seat<Forwarding>) {
+        let apps = &self.io.node.registry.apps;
+        self.state.apps.obstacle = *self.state.shared.app_obstacle.lock();
+        if apps.is_on() || self.state.apps.obstacle.is_some() {
+            let state = apps.left.take(self.state.dpid);
+            let names = self.link_apps();
+            seat.start_apps(self, names, state);
+        }
+    }
+
+    /// Returns the names of the applications, and keeps a way to each.
+    fn link_apps(&mut self) -> Vec<String> {
+        let apps = &self.io.node.registry.apps;
+        self.state.apps.links =
+            apps.slots.iter().map(|slot| (slot.link.lock().clone(), Vec::new())).collect();
+        apps.names().map(str::to_owned).collect()
+    }
+
+    /// Gives the seat a chain when the first service is turned on, and takes it away after the last.
+    pub(crate) fn follow_services(&mut self, seat: &mut Seat<Forwarding>) {
+        let is_on = self.io.node.registry.apps.is_on();
+        if is_on != self.state.apps.is_empty() || !seat.may_change_apps() {
+            return;
+        }
+        if is_on {
+            let names = self.link_apps();
+            seat.add_apps(self, names);
+            self.follow_apps(seat);
+        } else {
+            seat.remove_apps(self);
+            self.advance_apps(seat);
+            self.state.apps.links.clear();
+        }
+    }
+
+    /// Tells the seat how the applications serve now.
+    pub(crate) fn follow_apps(&mut self, seat: &mut Seat<Forwarding>) {
+        for (app, slot) in
+            self.io.node.registry.apps.slots.iter().enumerate().take(self.state.apps.links.len())
+        {
+            let mut link = slot.link.lock().clone();
+            seat.follow_app(app, link.presence);
+            seat.describe_app(app, &link.options, link.digest());
+            // A connection gets no event before it is up.
+            link.inputs.take_if(|_| !matches!(link.presence, Presence::Up { .. }));
+            self.state.apps.links[app].0 = link;
+        }
+    }
+
+    pub(crate) fn take_replies(
+        &mut self,
+        seat: &mut Seat<Forwarding>,
+        Replies { app, replies, busy }: Replies,
+    ) {
+        self.io.node.load.add(busy);
+        self.io.tally.guest_busy += busy;
+        self.state.shared.guest_ms.store(millis(self.io.tally.guest_busy), Ordering::Relaxed);
+        // Results of background work take none.
+        if !busy.is_zero() {
+            seat.note_app_cost(app, busy / replies.len().max(1) as u32);
+        }
+        seat.take_replies(app, replies);
+    }
+
+    /// Lets the seat go on, and sends its questions. It follows every call of the seat.
+    pub(crate) fn advance_apps(&mut self, seat: &mut Seat<Forwarding>) {
+        seat.advance_apps(self);
+        self.state.apps.send();
+        let (obstacle, node, dpid) = (seat.app_obstacle(), &self.io.node, self.state.dpid);
+        if std::mem::replace(&mut self.state.apps.obstacle, obstacle) != obstacle {
+            *self.state.shared.app_obstacle.lock() = obstacle;
+            node.registry.touch(dpid);
+            node.alarms.clear(&Subject::Switch(dpid), AlarmKind::AppFails);
+            self.report_obstacle();
+        }
+    }
+
+    /// Ends the connection of an application that leaves one event unanswered.
+    pub(crate) fn tick_apps(&mut self, seat: &Seat<Forwarding>) {
+        self.report_obstacle();
+        let (apps, node) = (&mut self.state.apps, &self.io.node);
+        let ticks = apps
+            .awaited
+            .filter(|(before, _)| Some(*before) == seat.awaited_reply())
+            .map_or(0, |(_, ticks)| ticks + 1);
+        apps.awaited = seat.awaited_reply().map(|question| (question, ticks));
+        if let Some(((app, number), _)) =
+            apps.awaited.filter(|_| TICK * ticks > node.config.apps.timeout * PATIENCE)
+            && let Presence::Up { connection, .. } = apps.links[app].0.presence
+        {
+            node.registry.detach(app, connection, format!("it did not answer event {number}"));
+        }
+    }
+
+    /// Keeps the state for the switch's next session.
+    pub(crate) fn leave_apps(&mut self, seat: &Seat<Forwarding>) {
+        self.state.apps.send();
+        if let Some(state) = seat.app_state().filter(|state| state.version().is_some()) {
+            self.io.node.registry.apps.left.keep(self.state.dpid, state.clone());
+        }
+    }
+
+    pub(crate) fn report_app_error(&self, app: usize, why: &str) {
+        let slot = &self.io.node.registry.apps.slots[app];
+        let errors = slot.fail(why);
+        if errors < 10 || errors.is_power_of_two() {
+            tracing::warn!(target: log_target::APPS, app = slot.name, dpid = %self.state.dpid, errors, why, "an event has had no effect");
+        }
+    }
+
+    pub(crate) fn report_lost_state(&self, app: usize) {
+        let (slot, dpid) = (&self.io.node.registry.apps.slots[app], self.state.dpid);
+        let why = format!(
+            "the state of switch {dpid} was lost with the nodes that had it; only durable keys are kept"
+        );
+        tracing::warn!(target: log_target::APPS, app = slot.name, "{why}");
+        *slot.last_error.lock() = why;
+    }
+
+    fn report_obstacle(&self) {
+        if let Some((app, obstacle @ Obstacle::Unreadable { .. })) = self.state.apps.obstacle {
+            let name = &self.io.node.registry.apps.slots[app].name;
+            let text = format!(
+                "application {name} {obstacle}, so this node cannot take the switch; start a version that reads it"
+            );
+            self.io.node.alarms.raise(Subject::Switch(self.state.dpid), AlarmKind::AppFails, text);
+        }
+    }
+}

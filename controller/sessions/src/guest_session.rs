@@ -1,0 +1,243 @@
+//! A session's guest: maintains the link, drives the relay, and publishes its state.
+
+use crate::guest::{Link, LinkEvent};
+use crate::guest_driver::{GuestDriver, SeatContext};
+use crate::outbox::HIGH_WATER;
+use crate::timers::Timer;
+use baton_common::log_target;
+use baton_common::registry::GuestView;
+use guest::{Count, Memory, Relay, State, TICK_EVERY, Violation};
+use migration::seat::{Body, HandOver, Io};
+use network::declared::Target;
+use openflow::framing::Frames;
+use openflow::{Frame, Refusal};
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The guest at one switch, for as long as the session with the switch lasts.
+pub(crate) struct GuestSession {
+    address: SocketAddr,
+    pub(crate) link: Link,
+    /// One per connection: a guest that reconnects starts without state.
+    relay: Option<Relay>,
+    /// What the last connection has left.
+    memory: Memory,
+    awaits_hello: bool,
+    /// Time before the next attempt to connect.
+    pause: Duration,
+    declared: Arc<Target>,
+    view: GuestView,
+    /// Messages that the view and the metrics do not show yet.
+    counts: [u64; Count::ALL.len()],
+}
+
+/// The guest does not speak the version of the session.
+pub(crate) struct WrongVersion;
+
+/// Why a connection to the guest has ended.
+#[derive(Debug, thiserror::Error)]
+enum Disconnect {
+    #[error(transparent)]
+    Link(io::Error),
+    #[error("it sends bytes that are not OpenFlow: {0}")]
+    Framing(#[from] Refusal),
+    #[error(transparent)]
+    Violation(#[from] Violation),
+}
+
+/// The first and the longest pause between two attempts to connect.
+const MIN_PAUSE: Duration = Duration::from_millis(100);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+
+impl GuestSession {
+    pub(crate) fn new(address: SocketAddr) -> Self {
+        Self {
+            address,
+            link: Link::dial(address, Duration::ZERO),
+            relay: None,
+            memory: Memory::default(),
+            awaits_hello: false,
+            pause: MIN_PAUSE,
+            declared: Arc::default(),
+            view: GuestView::default(),
+            counts: Default::default(),
+        }
+    }
+
+    /// Reads what is declared for the switch.
+    pub(crate) fn follow_log(&mut self, ctx: &mut SeatContext<'_>) {
+        self.declared = ctx.driver.declared();
+    }
+
+    /// Passes on what the seat has decided; to be called after every call of the seat.
+    pub(crate) fn follow_seat(&mut self, ctx: &mut SeatContext<'_>) {
+        let (relay, now) = (self.relay.as_ref(), ctx.driver.now());
+        let (room, is_answering) =
+            relay.map_or((0, false), |it| (it.room(now), it.is_answering(now)));
+        ctx.seat.follow_guest(
+            &mut ctx.driver,
+            room,
+            is_answering,
+            self.view.state == State::Behind,
+        );
+        let heard = ctx.seat.take_heard();
+        self.with_relay(ctx, |relay, host| {
+            heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
+            relay.follow(host);
+        });
+        let serves = self.relay.as_ref().is_some_and(|relay| relay.state() == State::Connected);
+        if serves && self.view.state != State::Connected {
+            self.publish(ctx, State::Connected, String::new());
+        }
+        ctx.seat.set_guest_ready(self.view.state == State::Connected);
+    }
+
+    /// Handles a message from the switch; returns whether it concerns only the guest.
+    pub(crate) fn handle_frame(&mut self, ctx: &mut SeatContext<'_>, frame: &Frame) -> bool {
+        self.with_relay(ctx, |relay, host| relay.handle_switch(host, frame)).unwrap_or(false)
+    }
+
+    /// Handles late answers from a former owner's guest, and notes from other relays.
+    pub(crate) fn handle_peer(&mut self, ctx: &mut SeatContext<'_>, message: HandOver) {
+        self.with_relay(ctx, |relay, host| match message.body {
+            Body::Late(bytes) => {
+                for frame in Frames::of(bytes.into()).flatten() {
+                    relay.handle_late_from(host, message.from, frame.message);
+                }
+            }
+            Body::Guest(note) => relay.handle_note(host, message.from, note),
+            _ => {}
+        });
+    }
+
+    pub(crate) fn handle_link(
+        &mut self,
+        ctx: &mut SeatContext<'_>,
+        event: LinkEvent,
+    ) -> Result<(), WrongVersion> {
+        let outcome = match event {
+            LinkEvent::Opened => {
+                self.open(ctx);
+                Ok(())
+            }
+            LinkEvent::Read => self.read(ctx),
+            LinkEvent::Failed(error) => Err(Disconnect::Link(error)),
+        };
+        let Err(cause) = outcome else { return Ok(()) };
+        self.reconnect(ctx, &cause);
+        if matches!(cause, Disconnect::Violation(Violation::Incompatible(_))) {
+            Err(WrongVersion)
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(crate) fn tick(&mut self, ctx: &mut SeatContext<'_>) {
+        ctx.driver.io.timers.set(Timer::Guest, TICK_EVERY);
+        // The guest is not read while the switch is slow, so its silence means nothing.
+        if ctx.driver.io.out.waiting() >= HIGH_WATER {
+            return;
+        }
+        match self.with_relay(ctx, |relay, host| relay.tick(host).map(|()| relay.state())) {
+            Some(Ok(State::Behind)) => {
+                let timeout_ms = ctx.driver.io.node.config.guest.patience.timeout.as_millis();
+                self.publish(
+                    ctx,
+                    State::Behind,
+                    format!("it took more than {timeout_ms} ms to answer"),
+                );
+                self.follow_seat(ctx);
+            }
+            // An open connection proves nothing: the kernel accepts them for a hung process too.
+            Some(Ok(State::Down)) => {}
+            Some(Ok(state)) => self.publish(ctx, state, String::new()),
+            Some(Err(breach)) => self.reconnect(ctx, &breach.into()),
+            None => ctx.driver.io.timers.clear(Timer::Guest),
+        }
+    }
+
+    fn open(&mut self, ctx: &mut SeatContext<'_>) {
+        let (version, timeouts) =
+            (ctx.driver.state.shared.version, ctx.driver.io.node.config.guest.patience);
+        ctx.driver.io.timers.set(Timer::Guest, TICK_EVERY);
+        self.awaits_hello = true;
+        let memory = std::mem::take(&mut self.memory);
+        self.with_host(ctx, |relay, host| {
+            *relay = Some(Relay::reopen(host, version, timeouts, memory));
+        });
+    }
+
+    fn read(&mut self, ctx: &mut SeatContext<'_>) -> Result<(), Disconnect> {
+        let mut awaits_hello = self.awaits_hello;
+        let outcome = self.with_relay(ctx, |relay, host| {
+            while let Some(message) = host.link.next_message()? {
+                if std::mem::take(&mut awaits_hello) {
+                    host.ctx.driver.io.node.guest_versions.learn(&message);
+                }
+                relay.handle_guest(host, &message)?;
+            }
+            Ok(())
+        });
+        self.awaits_hello = awaits_hello;
+        self.follow_seat(ctx);
+        outcome.unwrap_or(Ok(()))
+    }
+
+    fn reconnect(&mut self, ctx: &mut SeatContext<'_>, cause: &Disconnect) {
+        let has_served = self.view.state == State::Connected;
+        self.pause = if has_served { MIN_PAUSE } else { MAX_PAUSE.min(self.pause * 2) };
+        if let Some(relay) = self.relay.take() {
+            self.memory = relay.close();
+        }
+        self.link = Link::dial(self.address, self.pause);
+        self.publish(ctx, State::Down, cause.to_string());
+    }
+
+    fn publish(&mut self, ctx: &mut SeatContext<'_>, state: State, why: String) {
+        ctx.seat.set_guest_ready(state == State::Connected);
+        let (node, dpid) = (&ctx.driver.io.node, ctx.driver.state.dpid);
+        for (count, messages) in Count::ALL.into_iter().zip(std::mem::take(&mut self.counts)) {
+            let total = &mut self.view.counts[count as usize];
+            if count == Count::Forgotten && *total == 0 && messages > 0 {
+                tracing::warn!(target: log_target::HOSTING, %dpid, "the guest writes more than is remembered: a take-over may not replay all of it");
+            }
+            *total += messages;
+            node.metrics.guests().count(count, messages);
+        }
+        let before = std::mem::replace(&mut self.view.state, state);
+        self.view.why = why;
+        self.view.behind = self.relay.as_ref().map(Relay::behind).unwrap_or_default();
+        self.view.disagreement =
+            self.relay.as_ref().map(Relay::disagreement).cloned().unwrap_or_default();
+        ctx.driver.state.shared.set_guest(&self.view);
+        if state != before {
+            let why = Some(self.view.why.as_str()).filter(|why| !why.is_empty());
+            tracing::info!(target: log_target::HOSTING, %dpid, guest = %self.address, why, "the guest is {}", state.name());
+            node.registry.touch(dpid);
+        }
+    }
+
+    fn with_relay<T>(
+        &mut self,
+        ctx: &mut SeatContext<'_>,
+        act: impl FnOnce(&mut Relay, &mut GuestDriver<'_, '_>) -> T,
+    ) -> Option<T> {
+        self.with_host(ctx, |relay, host| relay.as_mut().map(|relay| act(relay, host)))
+    }
+
+    fn with_host<T>(
+        &mut self,
+        ctx: &mut SeatContext<'_>,
+        act: impl FnOnce(&mut Option<Relay>, &mut GuestDriver<'_, '_>) -> T,
+    ) -> T {
+        ctx.driver.look_at_clock();
+        let Self { link, declared, counts, relay, .. } = self;
+        let mut host = GuestDriver { ctx, link, declared, counts, late: None, changes: Vec::new() };
+        let result = act(relay, &mut host);
+        host.send_late();
+        host.send_changes();
+        result
+    }
+}

@@ -1,0 +1,53 @@
+//! Accepts connections from switches.
+
+use crate::dependencies::Dependencies;
+use crate::task;
+use baton_common::config::Port;
+use baton_common::transport::listener::{Bounds, Connection, Eviction, Listener};
+use platform::net::{TcpListener, TcpStream};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::runtime::Handle;
+
+/// Accepts switches on the current runtime for the life of the process, and spawns their sessions on `sessions`.
+// The crate that polls a future compiles it. The box keeps the sessions' code in this crate, which is fully optimised.
+#[inline(never)]
+pub fn listen(
+    socket: TcpListener,
+    node: Arc<Dependencies>,
+    sessions: Handle,
+) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    Box::pin(accept(socket, node, sessions))
+}
+
+async fn accept(socket: TcpListener, node: Arc<Dependencies>, sessions: Handle) {
+    // Unidentified connections must leave descriptors to sessions and to the log.
+    let descriptors = baton_common::metrics::max_descriptors().unwrap_or(u64::MAX);
+    let pending =
+        node.config.limits.sessions.min(usize::try_from(descriptors / 3).unwrap_or(usize::MAX));
+    let bounds = Bounds { capacity: node.config.limits.sessions, ..Bounds::with_capacity(pending) };
+    let listener =
+        Listener::new(Port::Openflow, bounds, node.metrics.clone(), Some(node.audit.clone()));
+    let handle = move |stream, connection, eviction| {
+        handle(stream, connection, eviction, Arc::clone(&node), sessions.clone())
+    };
+    listener.open_on(socket, handle).await;
+}
+
+async fn handle(
+    stream: TcpStream,
+    connection: Connection,
+    mut eviction: Eviction,
+    node: Arc<Dependencies>,
+    sessions: Handle,
+) {
+    let tls = node.security.switches();
+    match connection.handshake(stream, &mut eviction, tls, FIRST_BYTE_TIMEOUT).await {
+        Ok(transport) => drop(sessions.spawn(task::run(transport, connection, eviction, node))),
+        Err(why) => connection.refuse(&why),
+    }
+}
+
+/// A silent switch gets a session and a hello after this time. Both ends should send hello at once (OpenFlow 1.3.5 §6.3.1).
+const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(1);

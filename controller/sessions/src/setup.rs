@@ -1,0 +1,137 @@
+//! Completes a switch's declared objects with its setup, and with the flows of its rules if it cannot run the pipeline.
+
+use crate::declared::unless_unchanged;
+use migration::ownership::Level;
+use network::Policy;
+use network::declared::{Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows};
+use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
+use openflow::{Dpid, TableId, Version};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The target that a session has built last.
+#[derive(Debug, Default)]
+pub(crate) struct Builder {
+    /// The declared objects that it was built from.
+    declared: Arc<Target>,
+    target: Arc<Target>,
+}
+
+/// What a setup depends on, besides the declared objects.
+pub(crate) struct Inputs {
+    pub(crate) dpid: Dpid,
+    pub(crate) version: Version,
+    pub(crate) is_open_vswitch: bool,
+    pub(crate) has_guest: bool,
+    pub(crate) table: TableId,
+    pub(crate) port_names: Arc<PortNames>,
+    pub(crate) level: Level,
+    /// Whether the cluster was restored from a snapshot.
+    pub(crate) is_restored: bool,
+    pub(crate) policy: Arc<Policy>,
+    pub(crate) entries: Arc<network::entries::Entries>,
+    pub(crate) now: Duration,
+}
+
+impl Builder {
+    /// Returns all that the switch should have. It is the last target, unless something has changed.
+    pub(crate) fn build(&mut self, declared: Arc<Target>, inputs: Inputs) -> Arc<Target> {
+        let Inputs {
+            dpid,
+            version,
+            is_open_vswitch,
+            has_guest,
+            table,
+            port_names,
+            level,
+            is_restored,
+            policy,
+            entries,
+            now,
+        } = inputs;
+        let (known, checks_addresses) = (&self.target.setup, level >= Level::THIRD);
+        let is_same = known.revision > 0
+            && (known.policy.revision, known.is_open_vswitch, known.checks_addresses)
+                == (policy.revision, is_open_vswitch, checks_addresses)
+            && known.leftovers.removes_flows == is_restored
+            && known.entries.revision == entries.revision
+            && Arc::ptr_eq(&known.port_names, &port_names);
+        if is_same && Arc::ptr_eq(&declared, &self.declared) {
+            return Arc::clone(&self.target);
+        }
+        let (flows, has_new_vlans) = (
+            UserFlows::of(&declared.flows),
+            declared.vlans.digest() != self.declared.vlans.digest(),
+        );
+        let has_pipeline = flat::Switch::has_pipeline(is_open_vswitch, version, has_guest);
+        let setup = match is_same && !has_new_vlans && flows == known.flows {
+            true => Arc::clone(known),
+            false => Arc::new(Setup {
+                revision: known.revision + 1,
+                has_pipeline,
+                leftovers: Leftovers {
+                    keeps_rules: policy.list_of(dpid).is_none(),
+                    removes_flows: is_restored,
+                },
+                has_standard_copy: version >= Version::V1_5,
+                vlans_changed_at: (has_new_vlans && known.revision > 0)
+                    .then_some(now)
+                    .or(known.vlans_changed_at),
+                policy,
+                entries,
+                is_open_vswitch,
+                checks_addresses,
+                table,
+                port_names,
+                flows,
+            }),
+        };
+        let mut target = Target {
+            ports_revision: self.target.ports_revision + 1,
+            setup,
+            ..Target::clone(&declared)
+        };
+        if !target.setup.has_pipeline && target.setup.policy.list_of(dpid).is_some() {
+            self.add_rules(&mut target, dpid, version);
+        }
+        (self.declared, self.target) = (declared, Arc::new(target));
+        Arc::clone(&self.target)
+    }
+
+    fn add_rules(&self, target: &mut Target, dpid: Dpid, version: Version) {
+        let (rules, lacks) =
+            flat::Switch { dpid, version, setup: &target.setup, vlans: &target.vlans }.rules();
+        let rules = rules.into_iter().map(|flow| unless_unchanged(flow, &self.target.flows, true));
+        let mut flows: Vec<_> = target.flows.iter().cloned().chain(rules).collect();
+        flows.sort_by(|one, other| one.name.cmp(&other.name));
+        let refused = lacks.map(|_| Status {
+            kind: Kind::Flow,
+            name: format!("{RULE_FLOWS}all").into(),
+            state: State::Unsupported,
+        });
+        target.unresolved = target.unresolved.iter().cloned().chain(refused).collect();
+        (target.flows, target.revision) = (flows.into(), target.revision.max(1));
+    }
+}
+
+/// Adds the state of the switch's rules to those of its objects. `is_installed` says whether the pipeline is up to date.
+pub(crate) fn add_rule_state(states: &mut Vec<Status>, setup: &Setup, is_installed: bool) {
+    let mut state = State::Installed;
+    if setup.has_pipeline && !is_installed {
+        state = State::Pending;
+        let ports =
+            states.iter_mut().filter(|it| it.kind == Kind::Port && it.state == State::Installed);
+        ports.for_each(|port| port.state = State::Pending);
+    }
+    let rules = states.iter().filter(|it| it.kind == Kind::Flow && it.name.starts_with(RULE_FLOWS));
+    let lacking = rules
+        .map(|it| &it.state)
+        .find(|it| !matches!(it, State::Installed | State::Rewritten | State::Removed));
+    let entries = Status {
+        kind: Kind::Flow,
+        name: format!("{ENTRIES_STATE}{}", setup.entries.revision).into(),
+        state: state.clone(),
+    };
+    let (name, state) = (flat::state_name(&setup.policy).into(), lacking.cloned().unwrap_or(state));
+    states.extend([Status { kind: Kind::Flow, name, state }, entries]);
+}
