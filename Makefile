@@ -2,9 +2,6 @@
 
 export CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
-
-# Makes each of the targets $1, also after one has failed, and reports their times.
-stages = testbed/stages.sh $(foreach target,$1,'make $(target)')
 MAKEFLAGS += --no-print-directory
 
 .PHONY: help demo build book image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
@@ -20,8 +17,9 @@ help: ## List the targets
 build: ## Build baton, testbed and simulator in target/debug
 	$(if $(IS_BUILT),,$(CARGO) build --locked --workspace --bins --examples)
 
-demo: build ## Three controllers, virtual switches, live migrations under traffic (no root needed)
-	target/debug/testbed demo
+demo: ## Three controllers, virtual switches, live migrations under traffic (no root needed)
+	$(if $(IS_BUILT),,$(CARGO) build --locked -p baton)
+	target/debug/baton demo
 
 book: build ## The manual with search, in target/book/html (installs mdBook and lychee; needs micromamba)
 	testbed/book/build.sh
@@ -34,39 +32,17 @@ test: ## Unit tests, the simulator, a small model, old data and real clusters (n
 	testbed/test.sh
 
 test-all: ## What CI runs: also lints, slow tests and the short form of each scenario (installs tools; needs root)
-	$(call stages,test test-rest)
-
-# Tests that judge timing come after all heavy work.
 test-rest: ## What `test-all` adds to `test`
-	$(call stages,tools releases side-by-side timed-tests alone)
-
-# With a number of jobs, make would never end while a process that a test has left behind holds the pipe of its job server.
-side-by-side: build
-	IS_BUILT=1 $(MAKE) --jobs --keep-going --output-sync=target waiting linting computing
-
-# With the `+`, make shows this output at once. The cluster tests come first, before clippy takes cargo's lock.
-waiting:
-	+$(call stages,shared-tests waits-and-kernel busy)
-
-waits-and-kernel: build
-	IS_BUILT=1 $(MAKE) --jobs --keep-going --output-sync=target stage-waits stage-kernel
+long: ## What `test-all` leaves out: full-length scenarios, campaigns, packages, the container, fuzzing (hours; needs root)
+test-all test-rest long side-by-side waiting waits-and-kernel linting computing:
+	testbed/schedule.sh $@
 
 stage-%:
-	$(call stages,$*)
-
-# These two use the time that `waiting` leaves idle.
-linting:
-	testbed/idle.sh $(call stages,pure-tests lint-rust lint-python doc-tests)
-
-computing:
-	testbed/idle.sh $(call stages,models instructions)
+	testbed/schedule.sh $@
 
 # The scenarios of one load, which testbed/pytest.ini explains.
 waits busy alone: build tools releases
 	testbed/scenarios.sh short $@
-
-long: ## What `test-all` leaves out: full-length scenarios, campaigns, packages, the container, fuzzing (hours; needs root)
-	$(call stages,long-tests long-models long-scenarios long-kernel package docker fuzz)
 
 long-tests: setup releases
 	testbed/test.sh long

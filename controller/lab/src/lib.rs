@@ -5,6 +5,7 @@
 //! ```
 
 mod compat;
+pub mod demo;
 pub mod experiment;
 pub mod figure;
 pub mod harness;

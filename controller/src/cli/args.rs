@@ -389,6 +389,11 @@ baton migrate [OPTIONS] <DPID> <--to <NODE>|--candidates <NODE,…>|--auto[=<NOD
   baton mininet > baton.py
   sudo mn --custom baton.py --controller baton,3 --switch baton --topo tree,2")]
     Mininet,
+    /// Move a virtual switch between three local nodes under traffic, and count what is lost; needs no root
+    #[command(after_help = "Examples:
+  baton demo
+  baton demo --migrations 20 --rate 5000")]
+    Demo(baton_lab::demo::Demo),
     /// Start a local test cluster with virtual switches; needs no root
     ///
     /// Every node is a process of its own. One that is killed starts again after 5 seconds.
@@ -431,7 +436,8 @@ impl Verb {
         match self {
             Self::Run(_) | Self::Decode | Self::Config(_) | Self::Context(_) | Self::Pki(_) => true,
             Self::Lab(_) | Self::Mininet | Self::Completion { .. } | Self::Manual { .. } => true,
-            Self::Version | Self::Experiment(_) | Self::Schedule(ScheduleVerb::Simulate(_)) => true,
+            Self::Demo(_) | Self::Experiment(_) => true,
+            Self::Version | Self::Schedule(ScheduleVerb::Simulate(_)) => true,
             Self::Migration(MigrationVerb::Stats { from, .. }) => !from.is_empty(),
             Self::Snapshot(verb) => !matches!(verb, SnapshotVerb::Save { .. }),
             _ => false,

@@ -19,6 +19,7 @@ mod config;
 mod connection;
 mod context;
 mod declared;
+mod demo;
 mod doctor;
 mod drain;
 mod events;
@@ -143,6 +144,7 @@ fn execute(
         Verb::Version => out::data(concat!("baton ", env!("CARGO_PKG_VERSION"), "\n")),
         Verb::Decode => decode(),
         Verb::Mininet => mininet::print(),
+        Verb::Demo(size) => demo::execute(common.output, &size),
         Verb::Lab(args) => block_on(lab::run(&common, &args)),
         Verb::Experiment(verb) => experiment::execute(common.output, verb),
         Verb::Migration(MigrationVerb::Stats { from, since, .. }) if !from.is_empty() => {

@@ -3,7 +3,7 @@
 use clap::Command;
 
 const GROUPS: [(&str, &[&str]); 8] = [
-    ("Getting started", &["run", "lab", "mininet", "experiment"]),
+    ("Getting started", &["demo", "run", "lab", "mininet", "experiment"]),
     ("Monitoring", &["status", "top", "events", "web", "wait", "ready"]),
     ("Moving switches", &["migrate", "migration", "balance", "placement"]),
     ("Network inventory", &["switch", "host", "link", "path"]),
