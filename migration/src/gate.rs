@@ -217,6 +217,7 @@ impl<P> Gate<P> {
     /// Carries `order` out; returns the packet-ins to process now, in the switch's order.
     #[must_use = "what is returned is held nowhere else"]
     pub fn order(&mut self, order: Order) -> VecDeque<P> {
+        self.assert_invariants();
         // The winner of a race may see the markers of slower candidates after its release.
         if self.mode == Mode::Process && matches!(order, Order::Buffer | Order::Shadow) {
             self.marks.clear();
@@ -248,6 +249,22 @@ impl<P> Gate<P> {
             Order::Drop => drop(self.empty(Mode::Discard)),
         }
         VecDeque::new()
+    }
+
+    fn assert_invariants(&self) {
+        debug_assert!(
+            matches!(self.mode, Mode::Buffer | Mode::Shadow)
+                || self.held.is_empty() && self.taken.is_empty(),
+            "a gate that processes or discards holds nothing"
+        );
+        debug_assert!(self.early <= self.held.len(), "the cut lies within what is held");
+        debug_assert!(self.marks.iter().all(|it| it.1 <= self.held.len()), "so does each mark");
+        debug_assert!(self.marks.is_sorted_by_key(|it| it.1), "marks have the order of the stream");
+        debug_assert_eq!(
+            self.bytes,
+            self.held.iter().map(|it| it.1).sum::<usize>(),
+            "the limit counts what is held"
+        );
     }
 
     /// Lets go of everything: what came before the cut, what was taken over, what came since.

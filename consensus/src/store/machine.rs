@@ -108,6 +108,10 @@ impl Replica {
             let mut revision = Revision { index: entry.log_id.index, at_ms: 0 };
             let (applied, level) = {
                 let mut replica = self.state.write();
+                debug_assert!(
+                    replica.upto < Some(entry.log_id),
+                    "entries are applied once, in order"
+                );
                 replica.upto = Some(entry.log_id);
                 let applied = match entry.payload {
                     EntryPayload::Blank => None,

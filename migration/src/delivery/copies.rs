@@ -208,6 +208,7 @@ impl<P> Copies<P> {
                 self.dropped = self.dropped.min(number);
             }
         }
+        self.assert_invariants();
         self.unanswered().take(count)
     }
 
@@ -280,7 +281,22 @@ impl<P> Copies<P> {
             self.queue.push_front(entry);
         }
         (self.answered, self.is_own) = (Some(confirmed), false);
+        self.assert_invariants();
         true
+    }
+
+    /// This reads all entries, so only the changes that put entries in front of others call it.
+    fn assert_invariants(&self) {
+        let entries = || self.queue.iter();
+        debug_assert!(
+            entries().is_sorted_by_key(|it| it.0.number),
+            "copies have the order of the stream"
+        );
+        debug_assert_eq!(
+            (self.packets, self.bytes),
+            (self.unanswered().count(), entries().map(|it| it.2).sum()),
+            "the limit counts what is kept"
+        );
     }
 
     /// Forgets what is answered.
@@ -346,6 +362,7 @@ impl<P> Copies<P> {
     pub(crate) fn prepend(&mut self, excerpt: Excerpt<P>, bytes: impl Fn(Option<&P>) -> usize) {
         if let Some(end) = self.end_of(&excerpt) {
             self.replace_first(end + 1, excerpt, bytes);
+            self.assert_invariants();
         }
     }
 

@@ -35,7 +35,11 @@ impl Ownership {
         if let Some(deed) = deed {
             self.trail.append(AuditRecord { outcome: (&result).into(), ..deed });
         }
-        Applied { result, changes }
+        let applied = Applied { result, changes };
+        if cfg!(debug_assertions) {
+            self.assert_invariants(&applied);
+        }
+        applied
     }
 
     /// Returns whether a migration could open, and if not, why not: what `--dry-run` asks.

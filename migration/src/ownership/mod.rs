@@ -30,6 +30,7 @@ mod excerpt;
 mod forget;
 mod group;
 mod interference;
+mod invariants;
 mod ledger;
 mod level;
 mod lineage;
