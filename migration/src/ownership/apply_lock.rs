@@ -5,9 +5,10 @@
 use super::{AppWrite, Level, Op, Ownership, Refusal};
 use baton_app::Item;
 use serde::{Deserialize, Serialize};
+use std::fmt;
 
 /// A step that takes effect only while the lock has a revision.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[derive(Clone, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Fenced {
     revision: u64,
     /// The encoded [`Op`]. A type that contains itself would let one message exhaust the decoder's stack.
@@ -25,12 +26,24 @@ impl Fenced {
         // Only a type that cannot be serialised fails here.
         Self { revision, step: postcard::to_stdvec(step).unwrap_or_default() }
     }
+
+    fn step(&self) -> Option<Op> {
+        postcard::from_bytes(&self.step).ok()
+    }
+}
+
+impl fmt::Debug for Fenced {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Fences within fences could exhaust the stack.
+        let step = self.step().filter(|step| !matches!(step, Op::Fenced(_)));
+        f.debug_struct("Fenced").field("revision", &self.revision).field("step", &step).finish()
+    }
 }
 
 impl Op {
     pub(super) fn fenced_step(&self) -> Option<Self> {
         let Self::Fenced(fenced) = self else { return None };
-        postcard::from_bytes(&fenced.step).ok()
+        fenced.step()
     }
 }
 
