@@ -390,6 +390,9 @@ impl Session {
             Command::AppState(app, reply_to) => {
                 self.with_switch(|switch, _| drop(reply_to.send(switch.app_state(&app))))
             }
+            Command::Reconnected(id) => {
+                self.with_switch(|switch, io| switch.handle_reconnection(io, id))
+            }
             Command::HandOver(message) => {
                 self.with_switch(|switch, io| switch.handle_peer(io, message))
             }

@@ -39,6 +39,21 @@ impl Engine {
         }
     }
 
+    /// Returns whether the timer `Forward` would make this winner ask its source again, and not give it up.
+    pub(crate) fn would_ask_again(&self) -> bool {
+        let has_source = match self.side {
+            Side::Target => self.keeper.is_some() && self.knows(Fact::Committed),
+            Side::Heir => true,
+            Side::Source | Side::Keeper | Side::Backup => false,
+        };
+        has_source && self.waited < MAX_WAITS
+    }
+
+    /// Takes in that the last wait was cut short, and so says nothing about the source.
+    pub(crate) fn discount_wait(&mut self) {
+        self.waited = self.waited.saturating_sub(1);
+    }
+
     /// Leaves the switch to the source, whose stream is whole, unless this party has begun to take over.
     pub(super) fn give_back(&mut self, actions: &mut Vec<Action>) {
         let has_begun = self.knows(Fact::Ended) && self.has_cut();

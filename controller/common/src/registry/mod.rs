@@ -131,6 +131,8 @@ pub struct SessionView {
 pub enum Command {
     /// Handle a message from another party of a hand-over.
     HandOver(HandOver),
+    /// A stream to or from the source of this migration has been opened anew.
+    Reconnected(migration::MigrationId),
     /// A second connection claims the same switch: see whether this one is still alive.
     Probe,
     /// Report the status of the switch's declared objects.

@@ -204,6 +204,19 @@ impl Peers {
         }
     }
 
+    /// Tells the sessions that `node` hands a switch to that messages may have been lost.
+    fn note_new_stream(&self, node: NodeId) {
+        let moves = self.consensus.read(|state| {
+            let running = state.migrations().iter().filter(|(_, it)| !it.state.is_final());
+            let inbound =
+                running.filter(|(_, it)| it.source == node && it.candidates.contains(&self.me));
+            Vec::from_iter(inbound.map(|(id, it)| (*id, it.dpid)))
+        });
+        for (id, dpid) in moves {
+            drop(self.registry.post(dpid, Command::Reconnected(id)));
+        }
+    }
+
     fn link(&self, to: NodeId) -> mpsc::Sender<Outgoing> {
         let mut links = self.links.lock();
         let link = links.entry(to).or_insert_with(|| {
@@ -248,7 +261,9 @@ impl Peers {
         }
         match &envelope.discovery_key {
             Some(key) if self.receive_key(caller, who, key) => {
-                stream.record(NodeId(key.node), Release::from_wire(envelope.release.as_ref()));
+                if stream.record(NodeId(key.node), Release::from_wire(envelope.release.as_ref())) {
+                    self.note_new_stream(NodeId(key.node));
+                }
             }
             Some(_) => {}
             None if !envelope.hosts.is_empty() => {
@@ -378,6 +393,7 @@ async fn stream_to(
     let mut acks =
         PeerClient::new(channel).hand_over(ReceiverStream::new(receiver)).await?.into_inner();
     *was_open = true;
+    peers.note_new_stream(to);
     let mut key_due = tokio::time::interval(ANNOUNCE_INTERVAL);
     let mut knows_hosts = false;
     loop {

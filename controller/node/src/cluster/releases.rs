@@ -144,13 +144,15 @@ impl Releases {
 }
 
 impl Stream {
-    /// Records the release that `node` announced on this stream.
-    pub(crate) fn record(&self, node: NodeId, release: Release) {
+    /// Records the release that `node` announced on this stream. Returns whether the stream is new.
+    pub(crate) fn record(&self, node: NodeId, release: Release) -> bool {
         let mut announced = self.releases.0.announced.lock();
+        let is_new = announced.get(&node).is_none_or(|(stream, _)| *stream != Some(self.id));
         if announced.len() < MAX_NODES || announced.contains_key(&node) {
             announced.insert(node, (Some(self.id), release));
         }
         self.releases.0.changed.notify_one();
+        is_new
     }
 }
 

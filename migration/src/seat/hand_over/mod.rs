@@ -41,6 +41,8 @@ pub(super) struct HandOvers {
     put_off: Vec<engine::Action>,
     /// The step that sends the marker, while it waits for the lease.
     unsent_marker: Option<engine::Action>,
+    /// The migration during which a stream to or from its source has broken, until the source is asked again.
+    interrupted: Option<MigrationId>,
     rivals: rivals::Rivals,
     /// Whether the switch tells controllers of each other: it has done so.
     tells_controllers: bool,
@@ -337,6 +339,20 @@ impl HandOvers {
             // The answer shows in the status, and so the log learns of a newer election.
             cx.out.send(&request);
         }
+    }
+
+    pub(super) fn note_interruption(&mut self, id: MigrationId) {
+        self.interrupted = Some(id);
+    }
+
+    /// Returns whether the source is to be asked again now, because a message may have been lost.
+    pub(super) fn take_interruption(&mut self) -> bool {
+        let asking = self.party.as_ref().filter(|party| party.engine.would_ask_again());
+        self.interrupted.take_if(|id| asking.is_some_and(|party| party.id() == *id)).is_some()
+    }
+
+    pub(super) fn discount_wait(&mut self) {
+        self.party.iter_mut().for_each(|party| party.engine.discount_wait());
     }
 
     fn propose(&mut self, cx: &mut Cx<'_, impl Io>, proposal: Proposal) {

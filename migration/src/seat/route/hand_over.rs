@@ -39,6 +39,20 @@ impl<A: App> Seat<A> {
         self.apply(out, actions);
     }
 
+    /// Takes in that a stream to or from the source of migration `id` has broken, and works again.
+    pub fn handle_reconnection(&mut self, out: &mut impl Io, id: MigrationId) {
+        self.hand_over.note_interruption(id);
+        self.ask_after_interruption(out);
+    }
+
+    /// Ends a winner's wait for a message that may have been lost. Nobody answers the switch during that wait.
+    pub(super) fn ask_after_interruption(&mut self, out: &mut impl Io) {
+        if self.hand_over.take_interruption() {
+            self.drive(out, engine::Event::Timeout(engine::Timer::Forward));
+            self.hand_over.discount_wait();
+        }
+    }
+
     /// Returns why this node's applications or its guest could not take the switch over now.
     fn objection(&self) -> Option<String> {
         self.apps.as_ref().and_then(|apps| apps.objection()).or_else(|| self.guest.objection())

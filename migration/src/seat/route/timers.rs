@@ -44,6 +44,7 @@ impl<A: App> Seat<A> {
         self.delivery.look(cx!(self, out));
         self.show_delivery(out);
         self.get_in_step(out);
+        self.ask_after_interruption(out);
         if let Some(apps) = &mut self.apps {
             apps.look_at_state();
         }
