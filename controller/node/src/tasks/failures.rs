@@ -298,8 +298,11 @@ fn orphan_timeout(leader: &Leader, state: &Ownership, dpid: Dpid) -> Duration {
         // Time for the other nodes to connect, so that the switches are spread evenly.
         None => timing.settle + 2 * commit,
         Some(owner) if !owner.is_up() => Duration::ZERO,
-        // After a cold start the old owner is likely to return, but its switches reconnect slowly.
-        Some(_) if leader.clock.elapsed() < COLD_START => COLD_START,
+        // After a cold start the old owner is likely to return, but its switches reconnect slowly. With applications
+        // it has lost their state, and so leaves the switch to the node that has connected first.
+        Some(_) if leader.clock.elapsed() < COLD_START && !leader.registry.apps.is_on() => {
+            COLD_START
+        }
         Some(_) => timing.grace + commit,
     }
 }
