@@ -75,7 +75,7 @@ const DEPENDENCIES: [(&str, &str); 29] = [
         tokio-rustls tonic"),
     // `turmoil-net` is turmoil's TCP without its scheduler, which can neither freeze a host nor let its clock drift.
     // `libc` has the types of the two functions that the simulator replaces.
-    ("testbed/simulator", "migration consensus platform vswitch baton-lab baton-node baton-pki baton-proto baton-server
+    ("testbed/simulator", "openflow migration consensus platform vswitch baton-app baton-lab baton-node baton-pki baton-proto baton-server
         testbed clap libc parking_lot serde serde_json tempfile tokio tonic tracing tracing-subscriber turmoil-net"),
 ];
 

@@ -24,6 +24,9 @@ pub(crate) struct Campaign {
     /// Report a failure with all its steps, which saves a run for each step
     #[arg(long)]
     no_reduce: bool,
+    /// Start no further run after a failure
+    #[arg(long)]
+    fail_fast: bool,
 }
 
 impl Campaign {
@@ -33,7 +36,9 @@ impl Campaign {
         let (began, mut running, mut outcomes) = (Instant::now(), JoinSet::new(), Vec::new());
         let mut seeds = (0..self.runs).map(|run| self.first.seed.wrapping_add(run));
         loop {
-            for seed in seeds.by_ref().take(jobs - running.len()) {
+            let has_failed = outcomes.iter().any(|it: &Outcome| !it.violations.is_empty());
+            let free = if self.fail_fast && has_failed { 0 } else { jobs - running.len() };
+            for seed in seeds.by_ref().take(free) {
                 running.spawn(self.clone().try_seed(seed));
             }
             let Some(outcome) = running.join_next().await else { break };
@@ -42,7 +47,7 @@ impl Campaign {
         let sum = |count: fn(&Outcome) -> u64| outcomes.iter().map(count).sum::<u64>();
         let failed = sum(|it| u64::from(!it.violations.is_empty()));
         let commands = BTreeSet::from_iter(outcomes.iter().flat_map(|it| &it.commands).cloned());
-        println!("{} runs, {failed} failed", self.runs);
+        println!("{} runs, {failed} failed", outcomes.len());
         println!(
             "simulated   {} s in {:.1} s",
             sum(|it| it.simulated_ms) / 1_000,

@@ -133,7 +133,15 @@ pub(crate) fn suspicions(applied: &Applied, record: &Record) -> Vec<String> {
 pub(crate) fn departures(record: &Record) -> Vec<String> {
     let unprovoked = record.abandoning.iter().filter(|(time, _)| {
         let is_own = |fault: &crate::record::Fault| fault.time == *time;
-        record.faults_in(time.start.saturating_sub(MAX_OUTAGE)..time.end).all(is_own)
+        // A node that has restarted is sound as soon as the cluster says that it is healthy.
+        let is_over = |fault: &crate::record::Fault| {
+            let mut calls = record.healthy.iter().map(|(call, _)| call);
+            matches!(fault.effect, Effect::Down | Effect::Displaced)
+                && calls.any(|call| fault.time.end <= call.start && call.end <= time.start)
+        };
+        record
+            .faults_in(time.start.saturating_sub(MAX_OUTAGE)..time.end)
+            .all(|it| is_own(it) || is_over(it))
     });
     unprovoked
         .map(|(time, machine)| format!("{machine} is master when it ends at {:.3?}", time.end))

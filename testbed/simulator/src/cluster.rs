@@ -17,6 +17,7 @@ use tokio::runtime::Handle;
 pub(crate) const OPENFLOW_PORT: u16 = 6653;
 pub(crate) const PEER_PORT: u16 = 6654;
 pub(crate) const ADMIN_PORT: u16 = 6655;
+pub(crate) const HTTP_PORT: u16 = 6656;
 
 /// Nodes with names and the default timing. Each has a folder in the working directory.
 #[derive(Default)]
@@ -28,14 +29,21 @@ pub(crate) struct Cluster {
     /// The machines that the operator counts as members.
     pub(crate) members: RefCell<BTreeSet<MachineId>>,
     pub(crate) applied: Arc<Mutex<Applied>>,
+    /// Further keys of each configuration file.
+    settings: String,
     running: RefCell<BTreeSet<MachineId>>,
     /// How many faults keep each node from starting.
     holds: RefCell<BTreeMap<MachineId, u32>>,
 }
 
 impl Cluster {
-    pub(crate) fn new(seeds: u8) -> Rc<Self> {
-        Rc::new(Self { seeds, may_found: true.into(), ..Self::default() })
+    pub(crate) fn new(seeds: u8, settings: &str) -> Rc<Self> {
+        Rc::new(Self {
+            seeds,
+            settings: settings.to_owned(),
+            may_found: true.into(),
+            ..Self::default()
+        })
     }
 
     pub(crate) fn members(&self) -> Vec<MachineId> {
@@ -75,17 +83,18 @@ impl Cluster {
 
     pub(crate) fn config(&self, machine: MachineId) -> Config {
         let seeds = (1..=self.seeds).map(|it| MachineId(it).port(PEER_PORT).to_string());
-        let (seeds, ip) = (Vec::from_iter(seeds), machine.ip());
+        let (seeds, ip, settings) = (Vec::from_iter(seeds), machine.ip(), &self.settings);
         let founders = if self.may_found.get() { self.seeds } else { 0 };
         let text = format!(
             "node = {{ name = '{machine}', data_dir = '{machine}' }}
             cluster = {{ seeds = {seeds:?}, founders = {founders} }}
             tls.plain = ['openflow', 'peer', 'admin', 'http']
+            {settings}
             [listen]
             openflow = '{ip}:{OPENFLOW_PORT}'
             peer = '{ip}:{PEER_PORT}'
             admin = '{ip}:{ADMIN_PORT}'
-            http = '{ip}:6656'"
+            http = '{ip}:{HTTP_PORT}'"
         );
         Config::parse("the simulator", &text, []).expect("the configuration is valid").1
     }
@@ -95,7 +104,7 @@ impl Cluster {
         self.running.borrow_mut().insert(machine);
         engine.start(machine, async move {
             let [log, sessions, doors] = [(); 3].map(|()| Handle::current());
-            let api = Witness { server: Default::default(), applied: Arc::clone(&cluster.applied) };
+            let api = Witness::new(Arc::clone(&cluster.applied));
             let threads = Threads { log, sessions, doors };
             let end = node::run(config, None, None, &threads, Arc::new(api)).await;
             say(format_args!("the process ends: {end:?}"));

@@ -62,8 +62,12 @@ impl<S: Subscriber> Layer<S> for Listener {
         let field = |name| fields.iter().find(|it| it.0 == name).map(|it| it.1.as_str());
         match (event.metadata().target(), field("op"), field("gaps").and(field("dpid"))) {
             (COMMANDS, Some(op), _) => {
-                let name = op.chars().take_while(char::is_ascii_alphabetic).collect();
-                JOURNAL.lock().commands.insert(name);
+                let step = op.split_once("step: Some(").filter(|_| op.starts_with("Fenced"));
+                let name = |op: &str| op.chars().take_while(char::is_ascii_alphabetic).collect();
+                JOURNAL
+                    .lock()
+                    .commands
+                    .extend([op].into_iter().chain(step.map(|it| it.1)).map(name));
             }
             (GAPS, _, Some(dpid)) => JOURNAL.lock().gaps.push((dpid.to_owned(), engine::now())),
             _ => {}

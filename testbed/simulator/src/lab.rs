@@ -1,13 +1,13 @@
 //! A cluster with its switches, and clients of its API.
 
 use crate::cluster::{ADMIN_PORT, Cluster, OPENFLOW_PORT};
-use crate::engine::{self, MachineId, now};
+use crate::engine::{self, Damage, Loss, MachineId, now};
 use crate::journal::JOURNAL;
 use crate::record::{Effect, Fault, Record};
 use baton_lab::harness::VirtualSwitch;
 use baton_lab::harness::switches::Options;
 use baton_pki::tls::ClientSettings;
-use baton_proto::admin::{Node, StatusReply, StatusRequest};
+use baton_proto::admin::{ApplyRequest, Node, StatusReply, StatusRequest};
 use baton_proto::client::{self, Client};
 use baton_proto::connector::connect_lazy;
 use std::cell::RefCell;
@@ -30,22 +30,32 @@ pub(crate) struct Lab {
     clients: Vec<Client>,
 }
 
-pub(crate) struct Size {
+pub(crate) struct Setup {
     pub(crate) machines: u8,
     pub(crate) nodes: u8,
     pub(crate) seeds: u8,
     pub(crate) switches: u64,
+    /// Further keys of each node's configuration.
+    pub(crate) settings: String,
+    /// It is applied before any switch connects. No service can be turned on while a switch lacks the pipeline.
+    pub(crate) file: Option<String>,
+}
+
+impl Default for Setup {
+    fn default() -> Self {
+        Self { machines: 3, nodes: 3, seeds: 3, switches: 1, settings: String::new(), file: None }
+    }
 }
 
 impl Lab {
     /// Founds a cluster, and waits until it serves all switches. Their clocks show the time of the run.
-    pub(crate) async fn start(size: Size, random: &mut Seeded) -> Result<Rc<Self>, Stuck> {
-        let machines = Vec::from_iter((1..=size.machines).map(MachineId));
+    pub(crate) async fn start(setup: Setup, random: &mut Seeded) -> Result<Rc<Self>, Stuck> {
+        let machines = Vec::from_iter((1..=setup.machines).map(MachineId));
         let controllers = Vec::from_iter(machines.iter().map(|it| it.port(OPENFLOW_PORT)));
         let switch = |dpid| VirtualSwitch::start(Options::new(dpid, controllers.clone()));
         let lab = Rc::new(Self {
-            cluster: Cluster::new(size.seeds),
-            switches: (1..=size.switches).map(switch).collect(),
+            cluster: Cluster::new(setup.seeds, &setup.settings),
+            switches: (1..=setup.switches).map(switch).collect(),
             clients: machines.iter().copied().map(connect).collect(),
             machines,
             record: RefCell::default(),
@@ -53,13 +63,30 @@ impl Lab {
         for &machine in &lab.machines {
             engine::with(move |engine| engine.machine(machine).set_sync_time(SYNC_TIME)).await;
         }
-        for &machine in &lab.machines[..size.nodes.into()] {
+        if setup.file.is_some() {
+            let (from, port) = (MachineId::OUTSIDE, Some(OPENFLOW_PORT));
+            let (loses, since, until) = (Loss::Rejected, now(), Duration::MAX);
+            let firewall = lab
+                .machines
+                .iter()
+                .map(|&to| Damage { from, to, port, loses, since, until })
+                .collect();
+            engine::with(|engine| engine.network.damage = firewall).await;
+        }
+        for &machine in &lab.machines[..setup.nodes.into()] {
             sleep(Duration::from_millis(random.number_below(100))).await;
             lab.cluster.members.borrow_mut().insert(machine);
             lab.cluster.start(machine).await;
         }
+        if let Some(text) = setup.file {
+            wait("a cluster", async || lab.ask_health(lab.machines[0]).await).await?;
+            let request = ApplyRequest { text, ..ApplyRequest::default() };
+            lab.client(lab.machines[0]).apply(request).await.map_err(|it| it.to_string())?;
+            engine::with(|engine| engine.network.damage.clear()).await;
+        }
         lab.whole().await?;
-        for switch in &lab.switches {
+        // The first and the last stand for many.
+        for switch in lab.switches.iter().step_by((lab.switches.len() - 1).max(1)) {
             switch.ready(RECOVERY_TIMEOUT).await.map_err(|error| error.to_string())?;
         }
         Ok(lab)
@@ -126,6 +153,15 @@ pub(crate) fn leader(status: &StatusReply) -> MachineId {
 /// Repeats `attempt` until it succeeds, for as long as faults and the recovery from them may take.
 pub(crate) async fn wait<T>(
     what: &str,
+    attempt: impl AsyncFnMut() -> Result<T, String>,
+) -> Result<T, Stuck> {
+    poll(POLL_INTERVAL, what, attempt).await
+}
+
+/// Does the same with another pause between attempts.
+pub(crate) async fn poll<T>(
+    pause: Duration,
+    what: &str,
     mut attempt: impl AsyncFnMut() -> Result<T, String>,
 ) -> Result<T, Stuck> {
     let began = now();
@@ -133,7 +169,7 @@ pub(crate) async fn wait<T>(
         match attempt().await {
             // After a violation, such as a second cluster, the wait would only cost time.
             Err(_) if now() < began + RECOVERY_TIMEOUT && JOURNAL.lock().violations.is_empty() => {
-                sleep(POLL_INTERVAL).await
+                sleep(pause).await
             }
             result => {
                 return result.map_err(|why| format!("waited from {began:.3?} for {what}: {why}"));

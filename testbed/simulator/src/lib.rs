@@ -14,9 +14,11 @@ mod engine;
 mod journal;
 mod lab;
 mod plan;
+mod programs;
 mod ranking;
 mod record;
 mod run;
+mod scripts;
 mod steps;
 mod witness;
 
@@ -36,7 +38,18 @@ enum Command {
         #[command(flatten)]
         case: case::Case,
         /// Print the steps and the logs of all nodes on standard error, with these levels
-        #[arg(long, value_name = "FILTER", num_args = 0..=1, default_missing_value = "info,openraft=off,audit=off")]
+        #[arg(long, value_name = "FILTER", num_args = 0..=1, default_missing_value = TIMELINE)]
+        timeline: Option<Targets>,
+    },
+    /// Run a fixed scenario, and print what is wrong
+    Script {
+        #[arg(ignore_case = true)]
+        name: scripts::Script,
+        /// Decides the delays
+        #[arg(long, default_value_t = 1)]
+        seed: u64,
+        /// Print the logs of all nodes on standard error, with these levels
+        #[arg(long, value_name = "FILTER", num_args = 0..=1, default_missing_value = TIMELINE)]
         timeline: Option<Targets>,
     },
     /// Time 60 moves while one node is frozen in bursts, and print microseconds as JSON
@@ -49,6 +62,8 @@ enum Command {
         random: bool,
     },
 }
+
+const TIMELINE: &str = "info,openraft=off,audit=off";
 
 /// Runs the command line.
 pub fn main() -> ExitCode {
@@ -68,6 +83,16 @@ fn execute(command: Command) -> Result<bool, Box<dyn Error>> {
             let outcome = run::run(case.seed, case.plan(), case.skip);
             println!("{}", serde_json::to_string(&outcome)?);
             Ok(outcome.violations.is_empty())
+        }
+        Command::Script { name, seed, timeline } => {
+            let _disks = enter_temporary_folder()?;
+            journal::start(timeline);
+            let failure = name.run(seed).err();
+            let journal = journal::JOURNAL.lock();
+            let wrong = [journal.violations.clone(), Vec::from_iter(failure)].concat();
+            println!("{}", if wrong.is_empty() { "passed".to_owned() } else { wrong.join("\n") });
+            println!("commands    {}", Vec::from_iter(journal.commands.clone()).join(" "));
+            Ok(wrong.is_empty())
         }
         Command::Ranking { seed, random } => {
             let _disks = enter_temporary_folder()?;

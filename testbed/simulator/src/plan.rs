@@ -1,5 +1,6 @@
 //! What happens in a run, drawn from its seed.
 
+use crate::programs::Tickets;
 use clap::ValueEnum;
 use std::time::Duration;
 use vswitch::seeded::Seeded;
@@ -22,6 +23,8 @@ pub(crate) struct Step {
     pub(crate) lasts: Duration,
     /// Decides its machine and its details, whichever other steps are left out.
     pub(crate) seed: u64,
+    /// Whether the node that carries out a request loses its connections with the others meanwhile.
+    pub(crate) is_interrupted: bool,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
@@ -34,6 +37,8 @@ pub(crate) enum Kind {
     Blackout,
     /// A node's process does not run
     Freeze,
+    /// A node's process stands still for 200 ms, again and again
+    Stall,
     /// A node loses its packets to or from all other nodes, or both
     Isolate,
     /// A node loses its packets to one other node
@@ -58,10 +63,14 @@ pub(crate) enum Kind {
     Drift,
     /// A node gets SIGTERM, and starts again
     Restart,
+    /// Each node is restarted in turn
+    Rollout,
     /// A switch moves to one node
     Move,
     /// Several nodes race for a switch
     Race,
+    /// A party of a move fails at a step of the protocol
+    BrokenMove,
     /// All switches move as a group
     Group,
     /// A node is drained, and uncordoned
@@ -70,6 +79,14 @@ pub(crate) enum Kind {
     Lead,
     /// A file is applied
     Apply,
+    /// Flows, groups, labels, placement rules and settings are changed
+    Configure,
+    /// A node gets more packet-ins than it can answer, while the balancer is on
+    Overload,
+    /// An application changes the cluster's state from all switches at once
+    Tickets,
+    /// Two switches with links, hosts, connections and a service come and go
+    Site,
     /// A new machine joins
     Join,
     /// A node is removed, and joins again with an empty disk
@@ -80,8 +97,12 @@ pub(crate) enum Kind {
     OldDisk,
     /// Each node gets an empty disk, as soon as the cluster is healthy
     NewDisks,
+    /// Each node is removed and joins again, in turn
+    NewNodes,
     /// All disks but the leader's are lost, and the cluster is recovered
     Recover,
+    /// All disks are lost, and the cluster is recovered from a snapshot
+    Restore,
 }
 
 impl Kind {
@@ -92,13 +113,22 @@ impl Kind {
 
     /// Returns whether the manual promises its outcome only without other faults.
     fn comes_alone(self) -> bool {
-        matches!(self, Self::OldDisk | Self::NewDisks | Self::Recover)
+        matches!(
+            self,
+            Self::OldDisk
+                | Self::NewDisks
+                | Self::NewNodes
+                | Self::Rollout
+                | Self::Recover
+                | Self::Restore
+        )
     }
 
     fn may_overlap(self, other: Self) -> bool {
         !(self.comes_alone()
             || other.comes_alone()
-            || self.changes_members() && other.changes_members())
+            || self.changes_members() && other.changes_members()
+            || self == other && matches!(self, Self::Overload | Self::Tickets | Self::Site))
     }
 }
 
@@ -109,6 +139,7 @@ impl Plan {
         let (mut random, mut number) = (Seeded::new(seed), 0);
         let nodes = if random.one_in(4) { 5 } else { 3 };
         let (seeds, is_exactly_once) = (if random.one_in(2) { 1 } else { 3 }, random.one_in(3));
+        let is_interrupted = kinds.contains(&Kind::Reset) && !seed.is_multiple_of(4);
         let draw_episode = |_| {
             let mut steps: Vec<Step> = Vec::new();
             // Steps meet within one round trip as often as within one timeout.
@@ -120,7 +151,14 @@ impl Plan {
                     let after = Duration::from_micros(random.number_below(spread_us));
                     let longest_ms = LASTS_MS[random.below(LASTS_MS.len())];
                     let lasts = Duration::from_millis(random.between(longest_ms / 2, longest_ms));
-                    steps.push(Step { number, kind, after, lasts, seed: random.bits() });
+                    steps.push(Step {
+                        number,
+                        kind,
+                        after,
+                        lasts,
+                        seed: random.bits(),
+                        is_interrupted,
+                    });
                 }
             }
             steps
@@ -134,10 +172,27 @@ impl Plan {
 
     /// Returns how many machines the run may need.
     pub(crate) fn machines(&self) -> u8 {
-        self.nodes + u8::from(self.steps().any(|step| step.kind == Kind::Join))
+        self.nodes + u8::from(self.has(Kind::Join))
+    }
+
+    /// Returns the keys that its steps need in each configuration file.
+    pub(crate) fn settings(&self) -> String {
+        let keys = [
+            (Kind::Overload, format!("lab.capacity = {CAPACITY}\n")),
+            (Kind::Tickets, format!("apps.chain = ['{}']\n", Tickets::NAME)),
+        ];
+        keys.into_iter().filter(|(kind, _)| self.has(*kind)).map(|(_, key)| key).collect()
+    }
+
+    pub(crate) fn has(&self, kind: Kind) -> bool {
+        self.steps().any(|step| step.kind == kind)
     }
 }
 
+/// The switches with traffic.
+pub(crate) const SWITCHES: u64 = 2;
+/// Packet-ins a second that a node answers in a run with an overload.
+pub(crate) const CAPACITY: u32 = 400;
 const MAX_OVERLAPPING: u64 = 4;
 /// Below a lease, around the detection and an election, and beyond the time in which a majority must serve.
 const LASTS_MS: [u64; 6] = [40, 300, 600, 1_200, 3_000, 9_000];

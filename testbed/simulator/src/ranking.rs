@@ -1,7 +1,7 @@
 //! `testbed bench ranking` in virtual time: moves of one switch, while one of three nodes is frozen in bursts.
 
 use crate::engine::{self, MachineId, now};
-use crate::lab::{Lab, Size, Stuck, leader, node_at};
+use crate::lab::{Lab, Setup, Stuck, leader, node_at};
 use baton_proto::admin::MigrateRequest;
 use std::time::Duration;
 use testbed::bench::stats::Summary;
@@ -11,13 +11,14 @@ use vswitch::seeded::Seeded;
 /// Returns the microseconds that the moves take, to ranked candidates or to random ones.
 pub(crate) fn run(seed: u64, is_ranked: bool) -> Result<Summary, Stuck> {
     let random = Seeded::new(seed);
-    let ended = engine::run(NODES, random.fork(1), async move || script(random, is_ranked).await);
+    let ended = engine::run(Setup::default().machines, random.fork(1), async move || {
+        script(random, is_ranked).await
+    });
     ended.ok_or("the script has panicked")?
 }
 
 async fn script(mut random: Seeded, is_ranked: bool) -> Result<Summary, Stuck> {
-    let size = Size { machines: NODES, nodes: NODES, seeds: NODES, switches: 1 };
-    let lab = Lab::start(size, &mut random).await?;
+    let lab = Lab::start(Setup::default(), &mut random).await?;
     let (status, switch) = (lab.whole().await?, &lab.switches[0]);
     let leader = leader(&status);
     // The lowest number but the leader's: among equal nodes, the ranking prefers it.
@@ -58,7 +59,6 @@ async fn bursts(machine: MachineId, mut random: Seeded) {
     }
 }
 
-const NODES: u8 = 3;
 const MOVES: u32 = 60;
 /// The cluster needs some seconds to notice the bursts.
 const LEAD: Duration = Duration::from_secs(8);

@@ -16,6 +16,8 @@ pub(crate) struct Record {
     pub(crate) abandoning: Vec<(Range<Duration>, MachineId)>,
     /// When the operator has given the cluster up, until a new one was whole.
     pub(crate) recoveries: Vec<Range<Duration>>,
+    /// From the start of a backup until its restore, which takes the writes of that time back.
+    pub(crate) undone: Vec<Range<Duration>>,
     /// The requests of the operator that have succeeded.
     pub(crate) operations: u64,
 }

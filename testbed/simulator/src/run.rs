@@ -2,8 +2,9 @@
 
 use crate::engine::{self, now};
 use crate::journal::{JOURNAL, violate};
-use crate::lab::{Lab, Size, Stuck};
-use crate::plan::Plan;
+use crate::lab::{Lab, Setup, Stuck};
+use crate::plan::{Kind, Plan, SWITCHES};
+use crate::programs::Seeker;
 use crate::{checks, steps};
 use baton_proto::admin::{ChangeSettingsRequest, SetAppStateRequest, ShowAppStateRequest};
 use serde::{Deserialize, Serialize};
@@ -43,13 +44,15 @@ pub(crate) fn run(seed: u64, plan: Plan, skipped: Vec<usize>) -> Outcome {
 }
 
 async fn script(plan: &Plan, skipped: &[usize], mut random: Seeded) -> Result<Outcome, Stuck> {
-    let size = Size {
+    let setup = Setup {
         machines: plan.machines(),
         nodes: plan.nodes,
         seeds: plan.seeds,
         switches: SWITCHES,
+        settings: plan.settings(),
+        file: plan.has(Kind::Site).then(Seeker::file),
     };
-    let lab = Lab::start(size, &mut random).await?;
+    let lab = Lab::start(setup, &mut random).await?;
     let max_delay = Duration::from_micros(1 << random.between(8, 12));
     engine::with(move |engine| engine.network.max_delay = max_delay).await;
     if plan.is_exactly_once {
@@ -116,8 +119,12 @@ async fn check_keys(lab: &Lab) -> Result<(), Stuck> {
         let state =
             lab.client(machine).show_app_state(request).await.map_err(|it| it.to_string())?;
         let keys = BTreeSet::from_iter(state.into_inner().items.into_iter().map(|item| item.key));
-        if let Some((key, at)) = lab.record.borrow().written.iter().find(|it| !keys.contains(&it.0))
-        {
+        let record = lab.record.borrow();
+        let mut kept = record
+            .written
+            .iter()
+            .filter(|it| !record.undone.iter().any(|time| time.contains(&it.1)));
+        if let Some((key, at)) = kept.find(|it| !keys.contains(&it.0)) {
             violate("durability", format!("{machine} lacks key {key}, acknowledged at {at:.3?}"));
         }
     }
@@ -156,7 +163,6 @@ fn judge(lab: &Lab, mode: Mode, end: Duration) -> Outcome {
     }
 }
 
-const SWITCHES: u64 = 2;
 /// Packet-ins a second of each switch.
 const RATE: u64 = 50;
 const APP: &str = "simulator";

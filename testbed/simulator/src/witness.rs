@@ -2,9 +2,12 @@
 
 use crate::engine::{self, MachineId};
 use crate::journal::violate;
+use crate::plan::SWITCHES;
+use crate::programs::{Seeker, Tickets};
 use baton_node::config::Config;
 use baton_node::metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
+use baton_node::registry::Extensions;
 use baton_server::Server;
 use consensus::{Revision, StateChange};
 use migration::ownership::{Change, Ownership};
@@ -32,11 +35,23 @@ pub(crate) struct NewOwner {
 }
 
 pub(crate) struct Witness {
-    pub(crate) server: Server,
-    pub(crate) applied: Arc<Mutex<Applied>>,
+    server: Server,
+    applied: Arc<Mutex<Applied>>,
+}
+
+impl Witness {
+    pub(crate) fn new(applied: Arc<Mutex<Applied>>) -> Self {
+        let services = vec![(Seeker::NAME.to_owned(), Arc::new(Seeker) as _)];
+        Self { server: Server::with_apps(Vec::new(), Extensions { services }), applied }
+    }
 }
 
 impl Applied {
+    /// Takes in that a restored cluster will use some indexes again.
+    pub(crate) fn forget_digests(&mut self) {
+        self.digests.clear();
+    }
+
     fn compare(&mut self, state: &Ownership, index: u64) {
         let (machine, digest) = (MachineId::current(), consensus::digest(state));
         let (first, expected) = *self.digests.entry(index).or_insert((machine, digest));
@@ -46,7 +61,7 @@ impl Applied {
     }
 
     fn note_owners(&mut self, state: &Ownership) {
-        for (dpid, switch) in state.switches() {
+        for (dpid, switch) in state.switches().iter().filter(|(dpid, _)| dpid.0 <= SWITCHES) {
             let Some(change) = switch.history.back() else { continue };
             // A recovered cluster has forgotten its former members.
             let Some(node) = state.nodes().get(&change.to) else { continue };
@@ -69,6 +84,10 @@ impl Api for Witness {
         self.server.observe(state, change, revision);
     }
 
+    fn extensions(&self) -> Extensions {
+        self.server.extensions()
+    }
+
     fn serve_admin(
         &self,
         port: TcpListener,
@@ -84,6 +103,9 @@ impl Api for Witness {
         node: Handles,
         stop: oneshot::Receiver<()>,
     ) -> Serving {
+        if node.registry.apps.names().any(|name| name == Tickets::NAME) {
+            tokio::spawn(Tickets::run(Arc::clone(&node.registry)));
+        }
         self.server.serve_admin_on(port, node, stop)
     }
 

@@ -3,7 +3,9 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used)]
 
+use migration::ownership::Op;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::process::Command;
 
 fn simulator(arguments: &str) -> String {
@@ -29,10 +31,43 @@ fn a_seed_decides_every_packet() {
 
 #[test]
 fn a_few_seeds_keep_the_promises() {
-    let summary = simulator("campaign --runs=4 --episodes=2 --no-reduce");
-    for command in ["NodesDown", "Finish", "Enrol", "SetApp"] {
-        assert!(summary.split_whitespace().any(|word| word == command), "no {command}: {summary}");
+    assert!(simulator("campaign --runs=4 --episodes=2 --no-reduce").contains("4 runs, 0 failed"));
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn runs_issue_every_command_of_the_log() {
+    /// Each with the reason.
+    const EXCEPTIONS: [(&str, &str); 1] = [(
+        "GiveBack",
+        "a switch must drop packet-ins on one connection only, as a congested Open vSwitch does",
+    )];
+    /// The kinds of steps, and a seed.
+    const CASES: [(&str, u64); 12] = [
+        ("configure", 1),
+        ("site,cut-switches", 1),
+        ("overload", 3),
+        ("tickets", 1),
+        ("remove", 1),
+        ("broken-move", 4),
+        ("blackout,tickets", 10),
+        ("stall", 1),
+        ("stall", 4),
+        ("restart", 1),
+        ("kill", 2),
+        ("restore", 1),
+    ];
+    // serde's error lists the variants.
+    let error = serde_json::from_str::<Op>("\"\"").unwrap_err().to_string();
+    let mut missing = BTreeSet::from_iter(error.split('`').skip(3).step_by(2));
+    let runs = CASES.map(|(kinds, seed)| {
+        format!("campaign --runs=1 --episodes=1 --no-reduce --only={kinds} --seed={seed}")
+    });
+    for arguments in runs.iter().map(String::as_str).chain(["script large-drain"]) {
+        let summary = simulator(arguments);
+        missing.retain(|name| summary.split_whitespace().all(|word| word != *name));
     }
+    assert_eq!(missing, EXCEPTIONS.map(|(name, _)| name).into());
 }
 
 #[test]
@@ -58,6 +93,12 @@ fn a_node_gets_leases_again_after_a_verdict_that_committed_late() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
+fn no_switch_waits_for_an_owner_that_has_lost_the_state_of_its_applications() {
+    simulator("run --episodes=1 --only=blackout,tickets --seed=10");
+}
+
+#[test]
 #[ignore = "long: a campaign"]
 fn many_seeds_keep_the_promises_and_replay() {
     simulator("campaign --runs=100 --twice");
@@ -71,4 +112,40 @@ fn ranked_candidates_avoid_a_node_with_bursts() {
     // Bursts lengthen the tail most.
     let tail = |waited| us(waited, "p95") - us(waited, "p50");
     assert!(3.0 * tail(&ranked) < 2.0 * tail(&random), "{ranked} {random}");
+}
+
+#[test]
+fn a_flood_is_shed_to_the_packet_in_and_others_are_answered() {
+    assert!(simulator("script flood").starts_with("passed"));
+}
+
+#[test]
+fn a_flooding_switch_is_handed_over_and_nothing_is_lost_uncounted() {
+    assert!(simulator("script moved-flood").starts_with("passed"));
+}
+
+#[test]
+fn an_isolated_owner_falls_silent_within_its_lease_and_takes_nothing_back() {
+    assert!(simulator("script isolated-owner").starts_with("passed"));
+}
+
+#[test]
+fn a_node_that_stalls_is_no_candidate() {
+    assert!(simulator("script stalling-node").starts_with("passed"));
+}
+
+#[test]
+fn too_much_to_hold_back_aborts_and_the_source_goes_on() {
+    assert!(simulator("script full-gate").starts_with("passed"));
+}
+
+#[test]
+fn a_reset_between_the_parties_hardly_delays_a_move() {
+    assert!(simulator("script reset-move").starts_with("passed"));
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
+    assert!(simulator("script large-drain").starts_with("passed"));
 }

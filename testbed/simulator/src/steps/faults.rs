@@ -8,6 +8,7 @@ use crate::lab::{SYNC_TIME, Stuck};
 use crate::record::Effect;
 use std::time::Duration;
 use tokio::time::sleep;
+use vswitch::seeded::Seeded;
 
 impl Action {
     /// Kills the node, calls `meanwhile`, and starts the node when the step is over.
@@ -18,8 +19,9 @@ impl Action {
         self.lab.cluster.start(self.machine).await;
     }
 
-    pub(super) async fn restart(&self) -> Result<(), Stuck> {
+    pub(super) async fn restart(&mut self) -> Result<(), Stuck> {
         let (began, machine) = (now(), self.machine);
+        self.interrupt(machine);
         let is_told = engine::with(move |engine| engine.machine(machine).terminate()).await;
         let mut is_master = false;
         while is_told && self.lab.cluster.runs(machine) {
@@ -33,6 +35,31 @@ impl Action {
         self.lab.record.borrow_mut().abandoning.extend(is_master.then(|| (began..now(), machine)));
         self.keep_down(|| {}).await;
         Ok(())
+    }
+
+    /// Restarts the node, and waits as an operator does before the next.
+    pub(super) async fn upgrade(&mut self) -> Result<(), Stuck> {
+        self.restart().await?;
+        self.lab.whole().await.map(drop)
+    }
+
+    /// In a run with interruptions, resets a node's connections with the others within the time of a commit.
+    pub(super) fn interrupt(&mut self, machine: MachineId) {
+        if self.is_interrupted {
+            let share = self.random.unit();
+            tokio::task::spawn_local(async move {
+                let max_delay = engine::with(|engine| engine.network.max_delay).await;
+                sleep((2 * (SYNC_TIME + max_delay)).mul_f64(share)).await;
+                say(format_args!("the connections of {machine} are reset"));
+                engine::with(move |engine| engine.network.reset(machine, PEER_PORT)).await;
+            });
+        }
+    }
+
+    pub(super) async fn stall(&self) {
+        let lasts = self.lasts.max(STALLS_SHOW_AFTER);
+        self.lab.book(self.machine, Effect::Impaired, now()..now() + lasts + STALL);
+        stall(self.machine, lasts, self.random.fork(1)).await;
     }
 
     pub(super) async fn cut_power(&self, machines: &[MachineId]) {
@@ -163,5 +190,19 @@ impl Action {
     }
 }
 
+/// Freezes a node again and again.
+pub(crate) async fn stall(machine: MachineId, lasts: Duration, mut random: Seeded) {
+    let end = now() + lasts;
+    while now() < end {
+        engine::with(move |engine| engine.machine(machine).freezes += 1).await;
+        sleep(STALL).await;
+        engine::with(move |engine| engine.machine(machine).freezes -= 1).await;
+        sleep(Duration::from_millis(random.between(30, 90))).await;
+    }
+}
+
+/// Shorter than a lease.
+const STALL: Duration = Duration::from_millis(200);
+const STALLS_SHOW_AFTER: Duration = Duration::from_secs(3);
 /// `timing.drain_ms`, and the longest fault.
 const STOP_TIMEOUT: Duration = Duration::from_secs(40);

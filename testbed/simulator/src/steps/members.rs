@@ -3,14 +3,20 @@
 use super::Action;
 use crate::cluster::{copy_disk, erase_disk};
 use crate::engine::{self, MachineId, now};
-use crate::lab::{Stuck, wait};
+use crate::lab::{Stuck, poll, wait};
 use crate::record::Effect;
 use baton_node::audit::restored::Restored;
 use baton_node::node::Recovery;
-use baton_proto::admin::RemoveNodeRequest;
+use baton_proto::admin::{RemoveNodeRequest, SaveSnapshotRequest};
+use baton_proto::client::Client;
+use consensus::Archive;
+use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 use tonic::Code;
+
+/// An impatient script acts on a verdict that holds only between two commits.
+const EAGER_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Action {
     pub(super) async fn join(&self) -> Result<(), Stuck> {
@@ -30,6 +36,7 @@ impl Action {
             let request = RemoveNodeRequest {
                 node,
                 force_dead: !self.lab.cluster.runs(machine),
+                block_name: Some(false),
                 ..Default::default()
             };
             self.call(async |mut client| match client.remove_node(request).await {
@@ -49,17 +56,9 @@ impl Action {
     pub(super) async fn lose_disk(&self) -> Result<(), Stuck> {
         let began = now();
         self.keep_down(|| erase_disk(&self.machine.to_string())).await;
-        wait("health", async || self.lab.ask_health(self.others[0]).await).await?;
+        poll(EAGER_POLL_INTERVAL, "health", async || self.lab.ask_health(self.others[0]).await)
+            .await?;
         self.lab.book(self.machine, Effect::Disconnected, began..now());
-        Ok(())
-    }
-
-    pub(super) async fn replace_disks(&mut self) -> Result<(), Stuck> {
-        for _ in 0..=self.others.len() {
-            self.lose_disk().await?;
-            std::mem::swap(&mut self.machine, &mut self.others[0]);
-            self.others.rotate_left(1);
-        }
         Ok(())
     }
 
@@ -70,7 +69,26 @@ impl Action {
         self.keep_down(|| copy_disk("old", &disk)).await;
     }
 
-    pub(super) async fn recover(&self) -> Result<(), Stuck> {
+    pub(super) async fn restore(&mut self) -> Result<(), Stuck> {
+        let began = now();
+        let save = async |mut client: Client| {
+            let mut chunks =
+                client.save_snapshot(SaveSnapshotRequest::default()).await?.into_inner();
+            let mut file = Vec::new();
+            while let Some(chunk) = chunks.message().await? {
+                file.extend(chunk.data);
+            }
+            Ok(file)
+        };
+        let file = wait("a snapshot", async || self.call(&save).await).await?;
+        // The switch then knows a newer token than the snapshot.
+        self.migrate(1).await;
+        self.lab.record.borrow_mut().undone.push(began..now() + self.lasts);
+        self.recover(Some(Archive::from_bytes(&file).map_err(|it| it.to_string())?)).await
+    }
+
+    /// Recovers the cluster from a snapshot, or else from the node's own data.
+    pub(super) async fn recover(&self, snapshot: Option<Archive>) -> Result<(), Stuck> {
         let (began, cluster, survivor) = (now(), &self.lab.cluster, self.machine);
         let members = Vec::from_iter(cluster.members.replace([survivor].into()));
         cluster.may_found.set(false);
@@ -80,7 +98,11 @@ impl Action {
         }
         sleep(self.lasts).await;
         cluster.kill(survivor, false).await;
-        self.run_recovery().await?;
+        if snapshot.is_some() {
+            erase_disk(&survivor.to_string());
+            cluster.applied.lock().forget_digests();
+        }
+        self.run_recovery(snapshot).await?;
         for &machine in &members {
             cluster.start(machine).await;
         }
@@ -92,11 +114,11 @@ impl Action {
     }
 
     /// Runs `baton snapshot recover` on the machine.
-    async fn run_recovery(&self) -> Result<(), Stuck> {
+    async fn run_recovery(&self, snapshot: Option<Archive>) -> Result<(), Stuck> {
         let (machine, (done, result)) = (self.machine, oneshot::channel());
         let config = self.lab.cluster.config(machine);
         let recover = async move {
-            let recovery = Recovery::check(config, None).await.map_err(|it| it.to_string())?;
+            let recovery = Recovery::check(config, snapshot).await.map_err(|it| it.to_string())?;
             if let Some(objection) = recovery.objections.first() {
                 return Err(format!("the recovery is refused: {objection}"));
             }

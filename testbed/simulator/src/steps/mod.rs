@@ -1,8 +1,13 @@
 //! Carries out one step of a plan.
 
 mod faults;
+mod load;
 mod members;
 mod requests;
+mod settings;
+mod site;
+
+pub(crate) use faults::stall;
 
 use crate::engine::{Loss, MachineId};
 use crate::journal::say;
@@ -15,6 +20,7 @@ use tokio::time::sleep;
 use vswitch::seeded::Seeded;
 
 /// A step that has begun.
+#[derive(Clone)]
 struct Action {
     lab: Rc<Lab>,
     /// The cluster at the start of the episode.
@@ -24,6 +30,7 @@ struct Action {
     /// The other members, in random order.
     others: Vec<MachineId>,
     lasts: Duration,
+    is_interrupted: bool,
     random: Seeded,
 }
 
@@ -35,14 +42,15 @@ pub(crate) async fn take(step: Step, lab: Rc<Lab>, before: Rc<StatusReply>) -> R
     let machine = if is_leader { leader(&before) } else { others[0] };
     others.retain(|other| *other != machine);
     sleep(step.after).await;
-    let Step { number, kind, lasts, .. } = step;
+    let Step { number, kind, lasts, is_interrupted, .. } = step;
     say(format_args!("STEP {number} begins: {kind:?} at {machine} for {lasts:?}"));
-    let mut action = Action { lab, before, machine, others, lasts, random };
+    let mut action = Action { lab, before, machine, others, lasts, is_interrupted, random };
     match kind {
         Kind::Kill => action.keep_down(|| {}).await,
         Kind::PowerCut => action.cut_power(&[machine]).await,
         Kind::Blackout => action.cut_power(&[&[machine], &action.others[..]].concat()).await,
         Kind::Freeze => action.freeze().await,
+        Kind::Stall => action.stall().await,
         Kind::Isolate => action.damage_peers(Loss::All).await,
         Kind::OneWay => action.cut_one_way().await,
         Kind::Lossy => action.lose_some().await,
@@ -58,24 +66,46 @@ pub(crate) async fn take(step: Step, lab: Rc<Lab>, before: Rc<StatusReply>) -> R
         Kind::HangingDisk => action.slow_disk(Duration::MAX).await,
         Kind::Drift => action.drift().await,
         Kind::Restart => action.restart().await?,
+        Kind::Rollout => action.at_each(Action::upgrade).await?,
         Kind::Move => action.migrate(1).await,
         Kind::Race => action.migrate(3).await,
+        Kind::BrokenMove => action.break_move().await,
         Kind::Group => action.migrate_group().await,
         Kind::Drain => action.drain().await?,
         Kind::Lead => action.lead().await,
         Kind::Apply => action.apply().await,
+        Kind::Configure => action.configure().await?,
+        Kind::Overload => action.overload().await?,
+        Kind::Tickets => action.draw_tickets().await,
+        Kind::Site => action.run_site().await?,
         Kind::Join => action.join().await?,
         Kind::Remove => action.remove().await?,
         Kind::LostDisk => action.lose_disk().await?,
         Kind::OldDisk => action.set_disk_back().await,
-        Kind::NewDisks => action.replace_disks().await?,
-        Kind::Recover => action.recover().await?,
+        Kind::NewDisks => action.at_each(async |it| it.lose_disk().await).await?,
+        Kind::NewNodes => action.at_each(Action::remove).await?,
+        Kind::Recover => action.recover(None).await?,
+        Kind::Restore => action.restore().await?,
     }
     say(format_args!("STEP {number} ends"));
     Ok(())
 }
 
 impl Action {
+    /// Takes a step at each member in turn.
+    async fn at_each(
+        &mut self,
+        step: impl AsyncFn(&mut Self) -> Result<(), Stuck>,
+    ) -> Result<(), Stuck> {
+        self.lasts /= self.others.len() as u32 + 1;
+        for _ in 0..=self.others.len() {
+            step(self).await?;
+            std::mem::swap(&mut self.machine, &mut self.others[0]);
+            self.others.rotate_left(1);
+        }
+        Ok(())
+    }
+
     /// Returns the number that a member had at the start of the episode.
     fn node(&self, machine: MachineId) -> u64 {
         node_at(&self.before, machine).expect("the cluster was whole").id

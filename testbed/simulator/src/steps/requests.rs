@@ -5,19 +5,26 @@ use crate::engine::now;
 use crate::journal::{say, violate};
 use crate::lab::{Stuck, wait};
 use crate::record::Effect;
+use baton_lab::harness::VirtualSwitch;
 use baton_proto::admin::{
-    ApplyRequest, DrainNodeRequest, GroupMove, LeadNodeRequest, ListNodesRequest,
-    MigrateGroupRequest, MigrateRequest, UncordonNodeRequest,
+    DrainNodeRequest, GroupMove, LeadNodeRequest, ListNodesRequest, MigrateGroupRequest,
+    MigrateRequest, UncordonNodeRequest,
 };
 use baton_proto::client::Client;
 use migration::ownership::Protocol;
+use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Status};
 
 impl Action {
     pub(super) async fn migrate(&mut self, candidates: usize) {
-        let switch = &self.lab.switches[self.random.below(self.lab.switches.len())];
+        let lab = Rc::clone(&self.lab);
+        let switch = &lab.switches[self.random.below(lab.switches.len())];
+        self.migrate_switch(switch, candidates).await;
+    }
+
+    pub(super) async fn migrate_switch(&mut self, switch: &VirtualSwitch, candidates: usize) {
         let machines = [&self.machine].into_iter().chain(&self.others);
         let targets = machines.filter(|it| switch.master() != Some(it.0.into())).take(candidates);
         let exact = Vec::from_iter(Protocol::ALL.into_iter().filter(|it| it.is_exact()));
@@ -88,8 +95,7 @@ impl Action {
             "switches: {{ s1: {flows}, s2: {flows} }}\nsets: {{ web: [10.9.0.0/{}] }}",
             16 + port % 8
         );
-        let request = ApplyRequest { text, prune: true, ..ApplyRequest::default() };
-        let _ = self.call(async |mut client| client.apply(request).await).await;
+        self.apply_text(text).await;
     }
 
     /// Makes a request at one of the other members.
@@ -98,6 +104,9 @@ impl Action {
         request: impl AsyncFnOnce(Client) -> Result<T, Status>,
     ) -> Result<T, String> {
         let machine = self.others[self.random.below(self.others.len())];
+        if self.is_interrupted && self.random.one_in(4) {
+            self.interrupt(machine);
+        }
         let reply = timeout(REQUEST_TIMEOUT, request(self.lab.client(machine))).await;
         let reply = reply.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer")));
         say(format_args!(

@@ -8,7 +8,7 @@ use openflow::{ErrorCode, ErrorMessage, FlowMod, Frame, Message, PortNo, Role, X
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, mpsc};
 use vswitch::traffic::Numbered;
 use vswitch::{Change, ConnectionId, FOREIGN_MASTER, Output, Quirks, Switch};
 
@@ -24,6 +24,7 @@ pub(super) struct Core {
     probes_answered: u64,
     /// How often each frame of interest has left a port.
     pub(super) emitted: BTreeMap<Vec<u8>, u64>,
+    pub(super) taps: BTreeMap<PortNo, mpsc::UnboundedSender<Vec<u8>>>,
     watch: Watch,
     write_log: WriteLog,
     barriers: Barriers,
@@ -90,6 +91,7 @@ impl Core {
             traffic: Traffic::default(),
             probes_answered: 0,
             emitted: BTreeMap::new(),
+            taps: BTreeMap::new(),
             watch: Watch::default(),
             write_log: WriteLog::default(),
             barriers: Barriers::default(),
@@ -340,7 +342,11 @@ impl Core {
                         queue.close();
                     }
                 }
-                Output::Emit { data, .. } => {
+                Output::Emit { port, data } => {
+                    if let Some(tap) = self.taps.get(&port) {
+                        // Its reader may have gone.
+                        let _ = tap.send(data.to_vec());
+                    }
                     if let Some(count) = self.emitted.get_mut(&data[..]) {
                         *count += 1;
                     }

@@ -31,7 +31,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 use vswitch::{ConnectionId, DEFAULT_SERIAL, Quirks, Switch};
@@ -91,15 +91,25 @@ impl VirtualSwitch {
             .with_versions(&options.versions)
             .with_quirks(options.habits)
             .with_controller_status(options.tells_controllers);
-        let shared = Arc::new(Shared::new(Core::new(switch)));
+        Self::start_from(switch, options.controllers, tls)
+    }
+
+    /// Starts a switch that the caller has built.
+    #[doc(hidden)]
+    pub fn start_from(
+        switch: Switch,
+        controllers: Vec<SocketAddr>,
+        tls: Option<Arc<ClientConfig>>,
+    ) -> Self {
+        let (dpid, shared) = (switch.dpid(), Arc::new(Shared::new(Core::new(switch))));
         let mut tasks = JoinSet::new();
-        for (number, address) in (1..).zip(options.controllers) {
+        for (number, address) in (1..).zip(controllers) {
             let (id, dial) = (ConnectionId(number), Dial { address, tls: tls.clone() });
             tasks.spawn(connection::keep(id, dial, shared.clone()));
         }
         tasks.spawn(raise_at_rate(shared.clone()));
         tasks.spawn(tick(shared.clone()));
-        Self { dpid: options.dpid, shared, _tasks: tasks }
+        Self { dpid, shared, _tasks: tasks }
     }
 
     /// Returns the switch's identity.
@@ -211,6 +221,14 @@ impl VirtualSwitch {
     /// Injects a frame at a port, outside the ledger.
     pub fn receive(&self, port: u32, frame: Vec<u8>) {
         self.shared.lock().receive(PortNo(port), frame, self.shared.now());
+    }
+
+    /// Returns the frames that leave `port` from now on.
+    #[doc(hidden)]
+    pub fn tap(&self, port: u32) -> mpsc::UnboundedReceiver<Vec<u8>> {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        self.shared.lock().taps.insert(PortNo(port), sender);
+        receiver
     }
 
     /// Counts from now on how often this frame leaves a port.

@@ -1,0 +1,288 @@
+//! Fixed scenarios that judge timing. On real processes, each would need the machine alone.
+
+use crate::cluster::{HTTP_PORT, PEER_PORT};
+use crate::engine::{self, Damage, Loss, MachineId, now};
+use crate::lab::{Lab, Setup, Stuck, leader, node_at, wait};
+use crate::steps::stall;
+use baton_lab::harness::switches::{Moment, What};
+use baton_lab::harness::{LONG, VirtualSwitch, cluster, ensure};
+use baton_proto::admin::{
+    DrainNodeRequest, ListSwitchesRequest, MigrateRequest, Migration, ShowNodeRequest,
+};
+use openflow::Role;
+use std::error::Error;
+use std::time::Duration;
+use tokio::time::sleep;
+use vswitch::seeded::Seeded;
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+pub(crate) enum Script {
+    /// A flood is shed and counted, and another switch is answered
+    Flood,
+    /// A flooding switch moves, and nothing is lost without being counted
+    MovedFlood,
+    /// An isolated owner falls silent within its lease, and takes nothing back
+    IsolatedOwner,
+    /// Moves and drains avoid a node that stalls
+    StallingNode,
+    /// A move that would hold back too much is aborted, and loses nothing
+    FullGate,
+    /// A reset between the parties of a move delays the answers by less than a second
+    ResetMove,
+    /// A drain among 300 switches shares entries of the log, and loses nothing
+    LargeDrain,
+}
+
+type Verdict<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
+
+impl Script {
+    pub(crate) fn run(self, seed: u64) -> Result<(), Stuck> {
+        let random = Seeded::new(seed);
+        let ended = engine::run(Setup::default().machines, random.fork(1), async move || {
+            self.play(random).await
+        });
+        ended.ok_or("the script has failed")?.map_err(|error| error.to_string())
+    }
+
+    async fn play(self, mut random: Seeded) -> Verdict {
+        let mut start = async |switches, settings: &str| {
+            let setup = Setup { switches, settings: settings.to_owned(), ..Setup::default() };
+            Lab::start(setup, &mut random).await
+        };
+        match self {
+            Self::Flood => flood(&*start(2, BOUNDED).await?).await,
+            Self::MovedFlood => moved_flood(&*start(1, BOUNDED).await?).await,
+            Self::IsolatedOwner => isolated_owner(&*start(1, "").await?).await,
+            Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
+            Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
+            Self::ResetMove => reset_move(&*start(1, "").await?).await,
+            Self::LargeDrain => large_drain(&*start(300, "").await?).await,
+        }
+    }
+}
+
+async fn flood(lab: &Lab) -> Verdict {
+    let (quiet, flooder) = (&lab.switches[0], &lab.switches[1]);
+    quiet.set_rate(100);
+    flooder.set_rate(FLOOD_RATE);
+    shed_more(lab, 2_000).await?;
+    quiet.answers(100).await?;
+    flooder.answers(200).await?;
+    adds_up(lab, flooder).await?;
+    answered_once(&lab.switches[..1]).await
+}
+
+async fn moved_flood(lab: &Lab) -> Verdict {
+    let flooder = &lab.switches[0];
+    flooder.set_rate(FLOOD_RATE);
+    shed_more(lab, 1_000).await?;
+    for _ in 0..2 {
+        place(lab, others(lab, master(flooder)?)[0]).await?;
+        shed_more(lab, 1_000).await?;
+    }
+    adds_up(lab, flooder).await?;
+    let report = VirtualSwitch::verdict([flooder]);
+    Ok(ensure((report.twice, report.reordered) == (0, 0), report)?)
+}
+
+async fn isolated_owner(lab: &Lab) -> Verdict {
+    let (switch, status) = (&lab.switches[0], lab.whole().await?);
+    let owner = master(switch)?;
+    switch.set_rate(500);
+    switch.answers(250).await?;
+    let counters = || switch.counters(owner.0.into());
+    let (generation, claims, since) =
+        (switch.look(|it| it.generation()), counters().masters, now());
+
+    let cut = |(from, to)| Damage {
+        from,
+        to,
+        port: Some(PEER_PORT),
+        loses: Loss::All,
+        since,
+        until: Duration::MAX,
+    };
+    let cuts =
+        others(lab, owner).into_iter().flat_map(|it| [(owner, it), (it, owner)]).map(cut).collect();
+    engine::with(|engine| engine.network.damage = cuts).await;
+    let replaced = async || master(switch).and_then(|it| ensure(it != owner, it).map(|()| it));
+    let successor = wait("a successor", replaced).await?;
+    switch.answers(500).await?;
+    let last_write = counters().last_write;
+    // A millisecond is for its last bytes to arrive.
+    let limit = since + consensus::Timing::default().lease + Duration::from_millis(1);
+    assert!(last_write.is_some_and(|at| at <= limit), "cut at {since:?}, wrote at {last_write:?}");
+    assert_eq!(switch.role(owner.0.into()), Some(Role::Slave));
+
+    engine::with(|engine| engine.network.damage.clear()).await;
+    lab.whole().await?;
+    switch.answers(500).await?;
+    for machine in [owner, successor] {
+        let seen = lab.client(machine).list_switches(ListSwitchesRequest::default()).await?;
+        assert_eq!(seen.get_ref().switches[0].owner, node_at(&status, successor).map(|it| it.id));
+    }
+    assert_eq!((counters().masters, counters().last_write), (claims, last_write));
+    assert!(switch.look(|it| it.generation()) > generation);
+    Ok(())
+}
+
+async fn stalling_node(lab: &Lab, random: Seeded) -> Verdict {
+    let source = leader(&lab.whole().await?);
+    place(lab, source).await?;
+    // Of two equal nodes, the one with the lower number would be taken.
+    let (stalling, sound) = (others(lab, source)[0], others(lab, source)[1]);
+    let (node, sound_node) = (node(lab, source).await?, node(lab, sound).await?);
+    assert!(self::node(lab, stalling).await? < sound_node);
+    let stalls = tokio::task::spawn_local(stall(stalling, Duration::from_secs(5), random));
+    sleep(Duration::from_secs(4)).await;
+
+    let planned = migrate(lab, source, MigrateRequest { auto: 2, dry_run: true, ..erc() }).await?;
+    assert_eq!(Vec::from_iter(planned.candidates.iter().map(|it| it.node)), [sound_node]);
+    let dry_run = DrainNodeRequest { dry_run: true, ..drain_request(node) };
+    assert_eq!(lab.client(source).drain_node(dry_run).await?.get_ref().moves[0].to, sound_node);
+    drain(lab, source, node).await?;
+    assert_eq!(master(&lab.switches[0])?, sound);
+    stalls.await?;
+    place(lab, stalling).await
+}
+
+async fn full_gate(lab: &Lab) -> Verdict {
+    // ElastiCon's target then gets dozens of packet-ins between its `EQUAL` and the commit.
+    engine::with(|engine| engine.network.max_delay = Duration::from_millis(8)).await;
+    let (switch, source) = (&lab.switches[0], master(&lab.switches[0])?);
+    let candidates = vec![node(lab, others(lab, source)[0]).await?];
+    switch.set_rate(1_000);
+    switch.answers(200).await?;
+    let request = MigrateRequest { candidates, protocol: "elasticon".to_owned(), ..erc() };
+    assert_eq!(migrate(lab, source, request).await?.state, "aborted");
+    switch.answers(200).await?;
+    assert_eq!(master(switch)?, source);
+    answered_once(&lab.switches).await
+}
+
+async fn reset_move(lab: &Lab) -> Verdict {
+    let switch = &lab.switches[0];
+    switch.set_rate(200);
+    for later_requests in 0..4 {
+        let source = master(switch)?;
+        let (target, mut seen) = (others(lab, source)[0], 0);
+        let is_due = move |moment: &Moment| {
+            let is_step = matches!(moment.what, What::Role(_) | What::Barrier);
+            seen += u32::from(moment.what == What::Marker || seen > 0 && is_step);
+            seen > later_requests
+        };
+        let due = switch.trap(is_due, || {});
+        let reset = async {
+            due.await.expect("the switch runs");
+            engine::with(move |engine| engine.network.reset(source, PEER_PORT)).await;
+        };
+        tokio::join!(place(lab, target), reset).0?;
+        switch.answers(200).await?;
+    }
+    let report = VirtualSwitch::verdict([switch]);
+    ensure(report.longest_gap_us < 1_000_000, report)?;
+    answered_once(&lab.switches).await
+}
+
+async fn large_drain(lab: &Lab) -> Verdict {
+    let (drained, node) = (lab.machines[0], node(lab, lab.machines[0]).await?);
+    lab.switches.iter().for_each(|switch| switch.set_rate(1));
+    // Each switch has raised a packet-in by then, and raises the next during the drain.
+    sleep(Duration::from_millis(1_950)).await;
+    let before = lab.whole().await?.applied;
+    let moved = drain(lab, drained, node).await?;
+    let entries = lab.whole().await?.applied - before;
+    assert!(moved >= 90 && entries < 2 * moved, "{entries} entries for {moved} moves");
+    answered_once(&lab.switches).await
+}
+
+fn master(switch: &VirtualSwitch) -> Result<MachineId, Stuck> {
+    Ok(MachineId(switch.master().ok_or("the switch has no master")? as u8))
+}
+
+fn others(lab: &Lab, machine: MachineId) -> Vec<MachineId> {
+    lab.machines.iter().copied().filter(|it| *it != machine).collect()
+}
+
+async fn node(lab: &Lab, machine: MachineId) -> Verdict<u64> {
+    let status = lab.client(machine).status(baton_proto::admin::StatusRequest::default()).await?;
+    Ok(status.get_ref().answered_by)
+}
+
+fn erc() -> MigrateRequest {
+    let [dpid, protocol, rule] = ["1", "erc", "first"].map(str::to_owned);
+    MigrateRequest { dpid, protocol, rule, deadline_ms: 2_000, ..Default::default() }
+}
+
+/// Returns the last news of a move.
+async fn migrate(lab: &Lab, asked: MachineId, request: MigrateRequest) -> Verdict<Migration> {
+    let (mut news, mut last) = (lab.client(asked).migrate(request).await?.into_inner(), None);
+    while let Some(migration) = news.message().await? {
+        last = Some(migration);
+    }
+    Ok(last.ok_or("a move has no news")?)
+}
+
+/// Moves the first switch.
+async fn place(lab: &Lab, to: MachineId) -> Verdict {
+    let request = MigrateRequest { candidates: vec![node(lab, to).await?], ..erc() };
+    let moved = migrate(lab, to, request).await?;
+    Ok(ensure(master(&lab.switches[0])? == to, moved)?)
+}
+
+fn drain_request(node: u64) -> DrainNodeRequest {
+    DrainNodeRequest { node, parallel: 64, deadline_ms: 2_000, ..Default::default() }
+}
+
+/// Returns how many switches have moved, none of them at a second attempt.
+async fn drain(lab: &Lab, machine: MachineId, node: u64) -> Verdict<u64> {
+    lab.client(machine).drain_node(drain_request(node)).await?;
+    let ended = async || {
+        let shown = lab.client(machine).show_node(ShowNodeRequest { node }).await;
+        let drain = shown.map_err(|it| it.to_string())?.into_inner().node.and_then(|it| it.drain);
+        drain.filter(|it| it.state != "running").ok_or_else(|| "it runs".to_owned())
+    };
+    let drain = wait("a drain", ended).await?;
+    ensure(drain.state == "done" && drain.failed == 0, &drain)?;
+    Ok(drain.moved)
+}
+
+async fn answered_once(switches: &[VirtualSwitch]) -> Verdict {
+    switches.iter().for_each(|switch| switch.set_rate(0));
+    // This waits for half a second of silence, in which the others get their answers too.
+    switches[0].settle(LONG).await?;
+    let report = VirtualSwitch::verdict(switches);
+    Ok(ensure(report.is_exactly_once(), report)?)
+}
+
+/// Returns how many packet-ins all nodes have shed.
+async fn shed(lab: &Lab) -> Result<u64, Stuck> {
+    let mut total = 0.0;
+    for machine in &lab.machines {
+        let address = machine.port(HTTP_PORT).to_string();
+        let page = baton_proto::http::get(&address, "/metrics", usize::MAX).await;
+        total += cluster::http::sum(
+            page.map_err(|it| it.to_string())?.body(),
+            "baton_packet_ins_shed_total",
+        );
+    }
+    Ok(total as u64)
+}
+
+async fn shed_more(lab: &Lab, more: u64) -> Result<(), Stuck> {
+    let least = shed(lab).await? + more;
+    wait("packet-ins to be shed", async || ensure(shed(lab).await? >= least, "too few")).await
+}
+
+/// Waits until each packet-in was answered or counted as shed, and none was both.
+async fn adds_up(lab: &Lab, flooder: &VirtualSwitch) -> Result<(), Stuck> {
+    flooder.set_rate(0);
+    wait("the flood's account", async || {
+        let (tally, shed) = (flooder.tally(), shed(lab).await?);
+        ensure(tally.waiting + tally.lost == shed && tally.twice == 0, (tally, shed))
+    })
+    .await
+}
+
+const BOUNDED: &str = "admission = { switch_rate = 400, switch_burst = 50, waiting_packets = 100 }";
+const FLOOD_RATE: u64 = 4_000;
