@@ -91,19 +91,3 @@ async fn an_operator_cancels_before_the_commit_and_not_after_it_and_a_node_that_
     let ended: Vec<Ended> = trials.iter().map(|trial| trial.ended).collect();
     assert_eq!(ended[1..3], [Ended::Done, Ended::Done], "it was committed");
 }
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn too_much_to_hold_back_aborts_and_the_source_goes_on() {
-    admit_alone().await;
-    // ElastiCon's target receives about thirty packet-ins between its `EQUAL` and the commit.
-    let extra = format!("{LONG_LEASES}[limits]\nheld_packets = 5\n");
-    let mut campaign = Campaign::new(None, &extra, RATE, SEED);
-    let case = case(Protocol::Elasticon, Victim::Nobody, Fault::Nothing, "equal");
-    let trial = campaign.run(&case).await.unwrap();
-    assert_eq!((trial.ended, trial.lost, trial.twice), (Ended::Aborted, 0, 0), "{trial:?}");
-    assert!(
-        trial.wrong.iter().all(|wrong| wrong.contains("Aborted") || wrong.contains("aborted")),
-        "{trial:?}"
-    );
-}

@@ -18,34 +18,6 @@ async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_releas
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
-    admit_alone().await;
-    let options =
-        drain::Options { switches: vec![300], rate: 300, parallel: 64, common: Common::default() };
-    let drained = &drain::run(&options).await.unwrap()[0];
-    assert!(drained.report.is_exactly_once() && drained.entries < 2 * drained.moved, "{drained:?}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn ranked_candidates_avoid_a_node_with_bursts() {
-    admit_alone().await;
-    let options = ranking::Options {
-        nodes: 3,
-        candidates: 1,
-        migrations: 60,
-        // The cluster needs some seconds to notice the bursts.
-        lead_seconds: 8,
-        seed: 1,
-        common: Common::default(),
-    };
-    let waited = ranking::run(&options).await.unwrap();
-    // The simulator's test of this name judges the tail, which here depends on the machine.
-    assert!(waited.ranked_us.mean < waited.random_us.mean, "{waited:?}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn the_balancer_evens_out_a_recorded_load_that_stays_uneven_without_it() {
     admit(3).await;
@@ -78,6 +50,27 @@ async fn a_pool_of_7_nodes_and_20_switches_stays_healthy() {
 #[ignore = "long: takes minutes"]
 async fn a_pool_of_32_nodes_and_2000_switches_stays_healthy() {
     stays_healthy(32, 2_000, 40).await;
+}
+
+/// The simulator's tests judge what these two measure.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn the_benchmarks_of_drains_and_rankings_run() {
+    admit(6).await;
+    let common = Common::default;
+    let options = drain::Options { switches: vec![30], rate: 30, parallel: 64, common: common() };
+    let drained = &drain::run(&options).await.unwrap()[0];
+    assert!(drained.moved > 0 && drained.report.lost == 0, "{drained:?}");
+    let options = ranking::Options {
+        nodes: 3,
+        candidates: 1,
+        migrations: 4,
+        lead_seconds: 0,
+        seed: 1,
+        common: common(),
+    };
+    let waited = ranking::run(&options).await.unwrap();
+    assert!(waited.ranked_us.mean > 0.0 && waited.random_us.mean > 0.0, "{waited:?}");
 }
 
 async fn stays_healthy(nodes: u64, switches: u64, seconds: u64) {

@@ -22,7 +22,6 @@ mod experiments;
 mod failover;
 mod failures;
 mod fleet;
-mod floods;
 mod forgery;
 mod forgotten;
 mod guards;

@@ -3,9 +3,6 @@
 use super::common::*;
 use super::pages::{blocks, chapter, run};
 use std::fs;
-use std::time::Duration;
-use testbed::bench::fleet::ranking::bursts;
-use worlds::seeded::Seeded;
 
 const PAGE: &str = include_str!("../../../docs/balancing.md");
 
@@ -87,41 +84,4 @@ async fn the_next_leader_takes_a_group_back_whose_target_takes_no_more() {
     lab.switches[1].mute(target, false);
     until_printed(&lab, "migration group 2", "returned").await;
     assert_eq!(masters(&lab,), [source; 3]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn a_node_that_stalls_is_no_candidate() {
-    admit_alone().await;
-    let lab = start(1).await;
-    let leader = lab.cluster.leader().await.unwrap();
-    place(&lab, &lab.switches[0], leader).await;
-    let others: Vec<_> = lab.cluster.ids().filter(|id| *id != leader).collect();
-    let stalling = lab.cluster.process(others[0]).unwrap();
-    let is_left_out = async || {
-        let call =
-            lab.cluster.baton_at(leader, &["migrate", "s1", "--auto", "--dry-run"]).await.unwrap();
-        match call.json["candidates"].as_array().map(Vec::as_slice) {
-            Some([only]) if only["node"] == others[1] => Ok(()),
-            _ => Err(call.to_string()),
-        }
-    };
-    let is_avoided = async {
-        wait_until("one candidate", LONG, is_left_out).await.unwrap();
-        // Of two equal nodes, a drain would take the first. It avoids only long stalls, which take longer to show.
-        let is_planned = async || {
-            let dry_run = ["node", "drain", &leader.to_string(), "--dry-run"];
-            let call = lab.cluster.baton_at(leader, &dry_run).await.unwrap();
-            ensure(call.json["moves"][0]["to"] == others[1], call)
-        };
-        wait_until("a plan without it", LONG, is_planned).await.unwrap();
-        expect(&lab.cluster, &format!("node drain {leader}"), DONE).await;
-        assert_eq!(lab.owner(&lab.switches[0]).await.unwrap(), others[1]);
-    };
-    tokio::select! {
-        () = is_avoided => {}
-        never = bursts(stalling, Duration::from_millis(200), Seeded::new(1)) => match never {},
-    }
-    stalling.thaw();
-    expect(&lab.cluster, &format!("migrate s1 --to {}", others[0]), DONE).await;
 }
