@@ -6,7 +6,7 @@ use serde::Serialize;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The size of a demo.
+#[allow(missing_docs, reason = "a comment would replace the description of the command")]
 #[derive(Clone, Debug, clap::Args)]
 pub struct Demo {
     /// Moves of the switch with traffic
