@@ -46,6 +46,8 @@ SEGMENT, MEMBER = ("s9", 1), 50
 # Why the pages of the services say that a section is refused.
 REFUSALS = {"chains": "no cable that leads", "moves": "would leave the rules", "schedules": "need leaves and spines"}
 ARRIVAL_LIMIT_S, QUIET_S = 10, 0.1
+# After this time, Open vSwitch in user space sends a fragment that it could not reassemble wherever its next tracked packet goes.
+REASSEMBLY_S = 15
 
 
 def main():
@@ -79,7 +81,7 @@ class Trial:
     def __init__(self, chance, cluster, counts, datapath="netdev"):
         self.chance, self.cluster, self.counts, self.datapath = chance, cluster, counts, datapath
         self.is_plain = chance.random() < 0.2
-        self.numbers, self.asked, self.sent = itertools.count(1), {}, {}
+        self.numbers, self.asked, self.sent, self.sent_at = itertools.count(1), {}, {}, {}
         self.switches = [f"s{n}" for n in range(1, chance.randint(1, 5) + 1)]
         pairs = [(chance.choice(self.switches[:n]), switch) for n, switch in enumerate(self.switches) if n]
         pairs += [chance.sample(self.switches, 2) for _ in range(chance.choice((0, 0, 1, 3)) if pairs else 0)]
@@ -381,6 +383,7 @@ class Trial:
         arrived = Counter()
         for number, (frame, is_large, _) in sent.items():
             ethertype, packets = frames.packets(frame, number, is_large)
+            self.sent_at[number] = time.monotonic()
             for packet in packets:
                 self.wires.send(frame, ethertype, packet)
             arrived.update(self.wires.receive(0.001))
@@ -393,6 +396,8 @@ class Trial:
             frame, is_large, expected = self.sent[number]
             # A later fragment has no ports, so it may pass where its first does not. It must stay in its VLAN.
             if is_later and tuple(at) in self.site.deliver(frame, has_rules=False) - expected:
+                continue
+            if is_later and self.datapath == "netdev" and number not in sent and time.monotonic() - self.sent_at[number] >= REASSEMBLY_S:
                 continue
             # A foreign bridge floods the packets of a group that cross it.
             if (at[0], frame.target) == (SEGMENT, GROUP[1]):
