@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::time::timeout;
 
-/// The way to the task that proposes steps. It empties its queue at least every [`MAX_DELAY`].
+/// The way to the task that proposes steps. It empties its queue at least every `MAX_DELAY`.
 pub struct Advances(UnboundedSender<Advance>);
 
 /// The longest wait for an earlier entry. Packet-ins may be held until a step is committed.

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Only sessions with a ceiling sort their input. A ceiling is either configured (`[admission]`), or set by [`run`] for a
-//! switch that exceeds its fair share while the processors are busy ([`regulator`]). The fair share is computed in a separate
+//! switch that exceeds its fair share while the processors are busy (`regulator`). The fair share is computed in a separate
 //! task, from counters that sessions maintain anyway. A session reads one number of its own each time that it reads from its
 //! socket.
 
