@@ -107,20 +107,26 @@ async fn isolated_owner(lab: &Lab) -> Verdict {
     engine::with(|engine| engine.network.damage = cuts).await;
     let replaced = async || master(switch).and_then(|it| ensure(it != owner, it).map(|()| it));
     let successor = wait("a successor", replaced).await?;
+    let first_seen = now();
     switch.answers(500).await?;
     let last_write = counters().last_write;
     // A millisecond is for its last bytes to arrive.
     let limit = since + consensus::Timing::default().lease + Duration::from_millis(1);
     assert!(last_write.is_some_and(|at| at <= limit), "cut at {since:?}, wrote at {last_write:?}");
     assert_eq!(switch.role(owner.0.into()), Some(Role::Slave));
+    assert!(last_write < Some(first_seen), "two writers");
+    let knows_successor = async |machine| -> Verdict {
+        let seen = lab.client(machine).list_switches(ListSwitchesRequest::default()).await?;
+        assert_eq!(seen.get_ref().switches[0].owner, node_at(&status, successor).map(|it| it.id));
+        Ok(())
+    };
+    knows_successor(successor).await?;
 
     engine::with(|engine| engine.network.damage.clear()).await;
     lab.whole().await?;
     switch.answers(500).await?;
-    for machine in [owner, successor] {
-        let seen = lab.client(machine).list_switches(ListSwitchesRequest::default()).await?;
-        assert_eq!(seen.get_ref().switches[0].owner, node_at(&status, successor).map(|it| it.id));
-    }
+    knows_successor(owner).await?;
+    knows_successor(successor).await?;
     assert_eq!((counters().masters, counters().last_write), (claims, last_write));
     assert!(switch.look(|it| it.generation()) > generation);
     Ok(())

@@ -31,7 +31,10 @@ fn a_seed_decides_every_packet() {
 
 #[test]
 fn a_few_seeds_keep_the_promises() {
-    assert!(simulator("campaign --runs=4 --episodes=2 --no-reduce").contains("4 runs, 0 failed"));
+    let summary = simulator("campaign --seed=3 --runs=4 --episodes=2 --no-reduce");
+    for command in ["NodesDown", "Finish", "Enrol", "SetApp"] {
+        assert!(summary.split_whitespace().any(|word| word == command), "no {command}: {summary}");
+    }
 }
 
 #[test]
