@@ -83,6 +83,8 @@ pub enum AppEvent {
     Refused(Option<(Stage, ErrorCode)>),
     /// The switch has confirmed that it floods nothing by these links. This is repeated until the topology shows it.
     Spares(std::collections::BTreeSet<PortNo>),
+    /// The link carries nothing, although its port is up. This is repeated until the topology shows it.
+    LinkFailed(Link),
 }
 
 /// An IP address that two hosts answer for.

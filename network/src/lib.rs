@@ -23,6 +23,7 @@ pub use compat::*;
 pub use discovery::keyring::{Key, Keyring, Secret, Signer, Tag};
 pub use discovery::link::Link;
 pub use discovery::loops::{Loop, LoopCause};
+pub use discovery::outage::{Outage, cut_off};
 pub use discovery::ports::{PortEntry, PortTable};
 pub use discovery::topology::Topology;
 pub use forwarding::{Forwarding, trace};

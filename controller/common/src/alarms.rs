@@ -113,7 +113,9 @@ impl Alarms {
 
     /// Clears the alarms of a switch that is gone or has another owner.
     pub fn clear_switch(&self, dpid: Dpid) {
-        let is_about_it = |(about, _): &(Subject, AlarmKind)| match about {
+        let is_about_it = |(about, kind): &(Subject, AlarmKind)| match about {
+            // The leader raises these, whoever owns the switch.
+            _ if matches!(kind, AlarmKind::LinkFailed | AlarmKind::NetworkSplit) => false,
             Subject::Switch(switch) | Subject::Port(switch, _) => *switch == dpid,
             Subject::Node(_) | Subject::Certificate(_) => false,
         };

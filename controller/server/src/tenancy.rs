@@ -166,6 +166,7 @@ impl Scoped for proto::ListIncidentsReply {
 impl Scoped for proto::ListLinksReply {
     fn limit(&mut self, visible: &dyn Fn(&str) -> bool) {
         self.links.retain(|it| visible(&it.from) && visible(&it.to));
+        self.down.retain(|it| visible(&it.from) && visible(&it.to));
     }
 }
 

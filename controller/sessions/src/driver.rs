@@ -277,6 +277,7 @@ impl Io for Driver<'_> {
         match event {
             AppEvent::LinkSeen(link) => links.seen(Kind::Cable, link),
             AppEvent::LinkLost(link) => links.lost(Kind::Cable, link),
+            AppEvent::LinkFailed(link) => links.lost(Kind::Failure, link),
             AppEvent::PathSeen(path) => links.seen(Kind::Path, path),
             AppEvent::PathLost(path) => links.lost(Kind::Path, path),
             AppEvent::Unplugged(stations) => {

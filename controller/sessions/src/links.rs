@@ -23,6 +23,8 @@ pub(crate) enum Kind {
     Path,
     /// By an LLDP frame.
     Cable,
+    /// A cable that has failed while its ports are up. Needs cluster level 5.
+    Failure,
 }
 
 /// Delay that batches links into one log entry.
@@ -66,10 +68,11 @@ impl Links {
 }
 
 impl Kind {
-    fn is_known(self, state: &Ownership, link: &Link) -> bool {
+    fn is_known(self, state: &Ownership, link: &Link, is_up: bool) -> bool {
         match self {
-            Self::Path => state.paths().contains(link),
-            Self::Cable => state.links().contains(link),
+            Self::Path => state.paths().contains(link) == is_up,
+            Self::Cable => state.knows_link(*link, is_up),
+            Self::Failure => state.outages().contains_key(&link.cable()),
         }
     }
 
@@ -77,6 +80,7 @@ impl Kind {
         match self {
             Self::Path => Op::Paths(change),
             Self::Cable => Op::Links(change),
+            Self::Failure => Op::FailLinks(change.down),
         }
     }
 }
@@ -88,9 +92,9 @@ pub async fn run(log: Log, links: Arc<Links>) {
         tokio::time::sleep(BATCH_DELAY).await;
         let mut changes = links.take();
         log.consensus.read(|state| {
-            changes.retain(|(kind, link), up| kind.is_known(state, link) != *up);
+            changes.retain(|(kind, link), up| !kind.is_known(state, link, *up));
         });
-        for kind in [Kind::Path, Kind::Cable] {
+        for kind in [Kind::Path, Kind::Cable, Kind::Failure] {
             let of_kind = changes.iter().filter(|((it, _), _)| *it == kind);
             let of_kind: Vec<(Link, bool)> = of_kind.map(|((_, link), up)| (*link, *up)).collect();
             for batch in of_kind.chunks(MAX_BATCH) {

@@ -50,9 +50,11 @@ impl Builder {
             now,
         } = inputs;
         let (known, checks_addresses) = (&self.target.setup, level >= Level::THIRD);
+        let has_fifth_level = level >= Level::FIFTH;
         let is_same = known.revision > 0
             && (known.policy.revision, known.is_open_vswitch, known.checks_addresses)
                 == (policy.revision, is_open_vswitch, checks_addresses)
+            && known.has_fifth_level == has_fifth_level
             && known.leftovers.removes_flows == is_restored
             && known.entries.revision == entries.revision
             && Arc::ptr_eq(&known.port_names, &port_names);
@@ -81,6 +83,7 @@ impl Builder {
                 entries,
                 is_open_vswitch,
                 checks_addresses,
+                has_fifth_level,
                 table,
                 port_names,
                 flows,

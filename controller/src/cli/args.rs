@@ -34,7 +34,7 @@ pub(super) use declared::{
     Apply, ChangeOptions, FlowVerb, ForeignFlows, ObjectAdd, ObjectDelete, ObjectVerb,
 };
 pub(super) use experiment::ExperimentVerb;
-pub(super) use hosts::{HostForget, HostVerb, LinkVerb, Path, Why};
+pub(super) use hosts::{HostForget, HostVerb, LinkForget, LinkVerb, Path, Why};
 pub(super) use lab::Lab;
 pub(super) use migrate::{Migrate, MigrateOptions};
 pub(super) use migration::{MigrationVerb, Since, Wanted};

@@ -1,14 +1,14 @@
 //! `baton host`, `baton link` and `baton path`: what the cluster knows of the network.
 
-use super::args::{ChangeOptions, Common, HostForget, Path};
+use super::args::{ChangeOptions, Common, HostForget, LinkForget, Path};
 use super::declared::outcome;
 use super::events::is_reverse;
 use super::exit::Failure;
 use super::out::{self, Column, list, or_dash};
 use super::{actor, request};
 use baton_proto::admin::{
-    ForgetHostRequest, Host, Link, ListHostsRequest, ListLinksRequest, ShowPathsReply,
-    ShowPathsRequest, Transit,
+    DownLink, ForgetHostRequest, ForgetLinkRequest, Host, Link, ListHostsRequest, ListLinksRequest,
+    ShowPathsReply, ShowPathsRequest, Transit,
 };
 use baton_proto::client::Client;
 use openflow::PortNo;
@@ -59,15 +59,51 @@ pub(super) async fn links(mut client: Client, common: &Common) -> Result<(), Fai
         (&link.from, link.from_port) <= (&link.to, link.to_port)
             || !links.iter().any(|other| is_reverse(other, link))
     };
-    let columns: &[Column<&Link>] = &[
-        ("SWITCH", |it| out::named(&it.from)),
-        ("PORT", |it| shown(it.from_port)),
-        ("SWITCH", |it| out::named(&it.to)),
-        ("PORT", |it| shown(it.to_port)),
-        ("KIND", |it| if it.bridged { "bridged" } else { "cable" }.to_owned()),
+    let up = links.iter().filter(is_first).map(|link| (link.clone(), "up".to_owned()));
+    let down = reply.get_ref().down.iter().cloned().map(|link| {
+        let DownLink { from, from_port, to, to_port, since_ms, silent } = link;
+        let state = format!(
+            "down{} since {}",
+            if silent { " (silent)" } else { "" },
+            out::moment(since_ms)
+        );
+        (Link { from, from_port, to, to_port, bridged: false }, state)
+    });
+    let columns: &[Column<(Link, String)>] = &[
+        ("SWITCH", |it| out::named(&it.0.from)),
+        ("PORT", |it| shown(it.0.from_port)),
+        ("SWITCH", |it| out::named(&it.0.to)),
+        ("PORT", |it| shown(it.0.to_port)),
+        ("KIND", |it| if it.0.bridged { "bridged" } else { "cable" }.to_owned()),
+        ("STATE", |it| it.1.clone()),
     ];
+    let rows = Vec::from_iter(up.chain(down));
     out::show_list(common.output, reply.get_ref(), links, |_| {
-        out::columns(common.output, &Vec::from_iter(links.iter().filter(is_first)), columns)
+        out::columns(common.output, &rows, columns)
+    })
+}
+
+pub(super) async fn forget_link(
+    mut client: Client,
+    common: &Common,
+    args: LinkForget,
+) -> Result<(), Failure> {
+    let LinkForget { switch, port, options: ChangeOptions { reason, dry_run } } = args;
+    let asked =
+        ForgetLinkRequest { dpid: switch.dpid.to_string(), port, actor: actor(), reason, dry_run };
+    let failed = |status| {
+        Failure::from_status("no link was forgotten", &status)
+            .hint("see which are down: baton link list")
+    };
+    let link = client.forget_link(request(common, asked)).await.map_err(failed)?.into_inner();
+    out::show(common.output, &link, |link| {
+        let [one, other] = [(link.from_port, &link.from), (link.to_port, &link.to)]
+            .map(|(port, dpid)| format!("port {} of switch {}", shown(port), out::named(dpid)));
+        outcome(
+            ["forgotten", "would forget"],
+            dry_run,
+            &format!("the link between {one} and {other}"),
+        )
     })
 }
 

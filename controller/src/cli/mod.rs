@@ -178,6 +178,9 @@ fn execute(
         Verb::Host(HostVerb::Forget(args)) => with(client, |it| hosts::forget(it, &common, args)),
         Verb::Rule(verb) => with(client, |it| policy::rules(it, &common, verb)),
         Verb::Forwarding(args) => with(client, |it| policy::forwarding(it, &common, args)),
+        Verb::Link(LinkVerb::Forget(args)) => {
+            with(client, |it| hosts::forget_link(it, &common, args))
+        }
         Verb::Link(LinkVerb::List) => with(client, |it| hosts::links(it, &common)),
         Verb::Path(args) => with(client, |it| hosts::path(it, &common, args)),
         Verb::Why(args) => with(client, |it| why::why(it, &common, args)),

@@ -88,11 +88,15 @@ pub enum AlarmKind {
     NameInUse,
     /// A switch has access rules that this cluster has not declared.
     ForeignRules,
+    /// A link carries nothing, although its ports are up.
+    LinkFailed,
+    /// Some switches have lost their last path to the others.
+    NetworkSplit,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 23] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -114,6 +118,8 @@ impl AlarmKind {
         Self::OtherCluster,
         Self::NameInUse,
         Self::ForeignRules,
+        Self::LinkFailed,
+        Self::NetworkSplit,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
@@ -153,6 +159,8 @@ impl AlarmKind {
             Self::OtherCluster => "other-cluster",
             Self::NameInUse => "name-in-use",
             Self::ForeignRules => "foreign-rules",
+            Self::LinkFailed => "link-failed",
+            Self::NetworkSplit => "network-split",
         }
     }
 }

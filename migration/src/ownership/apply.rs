@@ -4,14 +4,13 @@ use super::ranking::Loads;
 use super::standbys::Scope;
 use super::{
     AbortReason, Applied, AuditRecord, Cause, Change, Changes, Command, Done, KEPT_CHANGES,
-    KEPT_MIGRATIONS, Link, LinkChange, MAX_CANDIDATES, MAX_LINKS, MAX_SWITCHES, Migration,
-    MigrationId, MoveRequest, Node, NodeId, NodeState, Op, Ownership, Protocol, Refusal, Sighting,
-    State, Switch, Token,
+    KEPT_MIGRATIONS, MAX_CANDIDATES, MAX_SWITCHES, Migration, MigrationId, MoveRequest, Node,
+    NodeId, NodeState, Op, Ownership, Protocol, Refusal, Sighting, State, Switch, Token,
 };
 use crate::protocol::Probe;
 use crate::report::Report;
 use openflow::Dpid;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 impl Ownership {
     /// Carries one entry of the log out.
@@ -191,6 +190,8 @@ impl Entry<'_> {
             Op::Raise(level) => self.raise(level),
             Op::Alarms(change) => self.alarms(change),
             Op::Forget { dpid, reason: _ } => self.forget(dpid),
+            Op::FailLinks(links) => self.fail_links(&links),
+            Op::ForgetLink(cable, _) => self.forget_outage(cable),
             Op::Paths(change) => self.paths(&change),
             Op::Balance { settings, reason } => self.balance(settings, reason),
             Op::Constrain { constraints, reason: _ } => self.constrain(constraints),
@@ -315,16 +316,8 @@ impl Entry<'_> {
                 // It goes on flooding along the tree, so the tree must stay as it is.
                 self.changes.links = true;
             } else {
-                self.forget_links(dpid);
+                self.lose_links(dpid);
             }
-        }
-    }
-
-    pub(super) fn forget_links(&mut self, dpid: Dpid) {
-        for links in [&mut self.state.links, &mut self.state.later.paths] {
-            let before = links.len();
-            links.retain(|link| link.from != dpid && link.to != dpid);
-            self.changes.links |= links.len() != before;
         }
     }
 
@@ -630,41 +623,6 @@ impl Entry<'_> {
             self.changes.migrations.insert(oldest);
         }
     }
-
-    fn links(&mut self, change: &LinkChange) -> Outcome {
-        let state = &mut *self.state;
-        self.changes.links |= change_links(&mut state.links, &state.switches, change)?;
-        Ok(Done::Applied)
-    }
-
-    fn paths(&mut self, change: &LinkChange) -> Outcome {
-        let state = &mut *self.state;
-        self.changes.links |= change_links(&mut state.later.paths, &state.switches, change)?;
-        Ok(Done::Applied)
-    }
-}
-
-/// Returns whether `links` are others now. Both ends of a new one must have a session with some node.
-fn change_links(
-    links: &mut BTreeSet<Link>,
-    switches: &BTreeMap<Dpid, Switch>,
-    change: &LinkChange,
-) -> Result<bool, Refusal> {
-    let new = change.up.iter().filter(|link| !links.contains(link)).count();
-    if links.len() + new > MAX_LINKS {
-        return Err(Refusal::Full);
-    }
-    let mut changed = false;
-    for link in &change.down {
-        changed |= links.remove(link);
-    }
-    for &link in &change.up {
-        let known = |dpid| switches.get(dpid).is_some_and(|switch| !switch.connected.is_empty());
-        if [link.from, link.to].iter().all(known) {
-            changed |= links.insert(link);
-        }
-    }
-    Ok(changed)
 }
 
 fn describe(cause: Cause, from: Option<NodeId>) -> String {

@@ -200,7 +200,12 @@ impl Op {
             Self::BlockName(node, false) => ("node free-name", format!("node {node}"), ""),
             Self::Descend(_) => ("descend", String::new(), ""),
             Self::Retime(_) => ("retime", String::new(), ""),
-            Self::Links(_) => ("links", String::new(), ""),
+            Self::ForgetLink(cable, reason) => (
+                "link forget",
+                format!("port {} of switch {}", cable.from_port, cable.from),
+                reason,
+            ),
+            Self::Links(_) | Self::FailLinks(_) => ("links", String::new(), ""),
             Self::EndDrain { node, .. } => ("end drain", format!("node {node}"), ""),
             Self::Leave { node, .. } => ("leave", format!("node {node}"), ""),
             Self::Note(_) => ("note", String::new(), ""),

@@ -2,10 +2,10 @@
 
 use super::{
     AbortReason, Addresses, AlarmChange, AuditRecord, Declaration, DrainId, DrainOrder, GroupId,
-    GroupOrder, GroupStage, KEPT_GROUPS, Level, Link, MAX_AUDIT_RECORDS, MAX_CANDIDATES,
-    MAX_CERTIFICATE, MAX_CONNECTION_NAME, MAX_CONNECTIONS, MAX_LINKS, MAX_OBJECT_NAME, MAX_RETIRED,
-    MAX_SWITCHES, MAX_TENANT, MigrationId, NodeId, ObjectKind, Origin, Protocol, Rule, Sighting,
-    Timeouts, Token,
+    GroupOrder, GroupStage, KEPT_GROUPS, Level, Link, LinkChange, MAX_AUDIT_RECORDS,
+    MAX_CANDIDATES, MAX_CERTIFICATE, MAX_CONNECTION_NAME, MAX_CONNECTIONS, MAX_LINKS,
+    MAX_OBJECT_NAME, MAX_RETIRED, MAX_SWITCHES, MAX_TENANT, MigrationId, NodeId, ObjectKind,
+    Origin, Protocol, Rule, Sighting, Timeouts, Token,
 };
 use crate::report::Report;
 use network::connection::{Detours, Pair, Route};
@@ -373,6 +373,10 @@ pub enum Op {
     Fenced(super::Fenced),
     /// Sets whether the name that this node has or had is refused when it joins with an empty disk.
     BlockName(NodeId, bool),
+    /// These links carry nothing, although their ports are up.
+    FailLinks(Vec<Link>),
+    /// Forgets a cable that is down, for this reason.
+    ForgetLink(Link, String),
 }
 
 /// A request to move a switch.
@@ -393,15 +397,6 @@ pub struct MoveRequest {
     pub deadline_ms: u64,
     /// What its markers carry: a number that nobody can guess.
     pub nonce: u64,
-}
-
-/// Links that were found or lost since the last such change.
-#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
-pub struct LinkChange {
-    /// Links that a discovery frame crossed.
-    pub up: Vec<Link>,
-    /// Links that are gone.
-    pub down: Vec<Link>,
 }
 
 /// What a node is told of the command that it has proposed.

@@ -31,6 +31,7 @@ pub(super) struct Later {
     /// The newest token of each switch that was forgotten.
     pub(super) forgotten: BTreeMap<Dpid, Token>,
     pub(super) paths: BTreeSet<super::Link>,
+    pub(super) outages: BTreeMap<super::Link, network::Outage>,
     pub(super) declared: BTreeMap<Dpid, Arc<super::Declarations>>,
     /// The number of objects in `declared`. It is not stored.
     pub(super) objects: usize,
@@ -104,6 +105,7 @@ const RELIEFS: u32 = 30;
 const ABSENT: u32 = 40;
 const LINEAGE: u32 = 41;
 const BLOCKED_NAMES: u32 = 42;
+const OUTAGES: u32 = 43;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -111,6 +113,7 @@ impl Later {
         put(&mut sections, ALARMS, &self.alarms)?;
         put(&mut sections, FORGOTTEN, &self.forgotten)?;
         put(&mut sections, PATHS, &self.paths)?;
+        put(&mut sections, OUTAGES, &self.outages)?;
         put(&mut sections, DECLARED, &self.declared)?;
         put(&mut sections, BALANCER, &self.balancer)?;
         put(&mut sections, CONNECTIONS, &self.connections)?;
@@ -146,6 +149,7 @@ impl Later {
             alarms: take(&mut sections, ALARMS)?,
             forgotten: take(&mut sections, FORGOTTEN)?,
             paths: take(&mut sections, PATHS)?,
+            outages: take(&mut sections, OUTAGES)?,
             objects: declared.values().map(|known| known.objects.len()).sum(),
             declared,
             balancer: take(&mut sections, BALANCER)?,
@@ -280,6 +284,7 @@ mod tests {
             .with::<Read>("state")
             .with::<BTreeMap<super::super::Alarm, super::super::Details>>("alarms")
             .with::<BTreeSet<super::super::Link>>("paths")
+            .with::<BTreeMap<super::super::Link, network::Outage>>("outages")
             .with::<BTreeMap<Dpid, Arc<super::super::Declarations>>>("declared")
             .with::<BTreeMap<String, super::super::Connection>>("connections")
             .with::<timeouts::Section>("timeouts")

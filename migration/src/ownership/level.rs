@@ -112,7 +112,9 @@ impl Op {
             | Self::GiveBack { .. }
             | Self::Suspect(_)
             | Self::AssignAll(_) => Level::FOURTH,
-            Self::Descend(_) | Self::BlockName(..) => Level::FIFTH,
+            Self::Descend(_) | Self::BlockName(..) | Self::FailLinks(_) | Self::ForgetLink(..) => {
+                Level::FIFTH
+            }
             Self::Alarms(change) => change.level(),
         }
     }

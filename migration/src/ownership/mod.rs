@@ -34,6 +34,7 @@ mod invariants;
 mod ledger;
 mod level;
 mod lineage;
+mod links;
 mod membership;
 mod migration;
 mod naming;
@@ -71,7 +72,7 @@ pub use audit_record::{AuditRecord, MAX_AUDIT_RECORDS, Origin, Verdict};
 pub use balance::NodeId;
 pub use balancer::Balancer;
 pub use changes::{Applied, Changes};
-pub use command::{Command, Done, Kind, LinkChange, MoveRequest, Op, Refusal, Reply};
+pub use command::{Command, Done, Kind, MoveRequest, Op, Refusal, Reply};
 pub use connections::{
     CONNECTION_FLOWS, Connection, MAX_CONNECTION_NAME, MAX_CONNECTIONS, Protection,
 };
@@ -89,6 +90,7 @@ pub(crate) use ledger::Receipt;
 pub use ledger::{AppMarks, AppRecord, EventWrite, Stub};
 pub use level::Level;
 pub use lineage::Lineage;
+pub use links::LinkChange;
 pub use migration::{AbortReason, Migration, MigrationId, Rule, State};
 pub use names::{MAX_TENANT, is_tenant};
 pub use naming::Naming;

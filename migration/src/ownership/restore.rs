@@ -42,6 +42,7 @@ impl Ownership {
         self.links.clear();
         self.later.standbys.next.clear();
         self.later.paths.clear();
+        self.later.outages.clear();
         self.later.alarms.clear();
         self.later.uploads.clear();
         self

@@ -27,6 +27,8 @@ pub struct Setup {
     pub has_standard_copy: bool,
     /// Whether every node can record that a host has given an address up.
     pub checks_addresses: bool,
+    /// Whether the cluster has level 5. Until then, a switch gets the same flows as from release 0.4.
+    pub has_fifth_level: bool,
     /// The table in which Baton's forwarding begins.
     pub table: TableId,
     /// The names of its ports.

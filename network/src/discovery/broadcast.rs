@@ -56,7 +56,7 @@ impl BroadcastProbe {
 }
 
 /// Returns a locally administered address that no other port is likely to have.
-fn source_address(dpid: Dpid, port: PortNo) -> MacAddr {
+pub(crate) fn source_address(dpid: Dpid, port: PortNo) -> MacAddr {
     // Multiplying by an odd number loses nothing, and the upper bits depend on all others.
     let mixed = (dpid.0 ^ u64::from(port.0).rotate_left(32)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let [a, b, c, d, e, _, _, _] = mixed.to_be_bytes();

@@ -6,5 +6,6 @@ pub(crate) mod link;
 pub(crate) mod lldp;
 pub(crate) mod loops;
 pub(crate) mod neighbours;
+pub(crate) mod outage;
 pub(crate) mod ports;
 pub(crate) mod topology;

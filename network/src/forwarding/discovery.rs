@@ -42,6 +42,18 @@ impl Forwarding {
             self.pipeline.is_switched() && !is_probed
         };
         self.probes.ask_for_echoes(cx, is_new, out);
+        if cx.setup.has_fifth_level {
+            self.probes.liveness.ask(cx, out);
+        }
+    }
+
+    pub(super) fn judge_cables(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        // Only its flows show whether a switch without an earlier owner has restarted.
+        let is_new = self.term.is_some_and(|term| term.probed.is_none());
+        let is_certain = !is_new || !cx.setup.has_pipeline || self.pipeline.has_adopted();
+        if cx.setup.has_fifth_level && is_certain {
+            self.probes.liveness.judge(cx, is_new, out);
+        }
     }
 
     pub(super) fn report_links(&mut self, cx: &Context<'_>, out: &mut dyn Out) {

@@ -59,6 +59,7 @@ mod discovery;
 mod flows;
 mod gateway;
 mod learning;
+mod liveness;
 mod logical;
 mod loop_guard;
 mod paths;
@@ -97,7 +98,7 @@ use flows::{HARD_TIMEOUT_S, delete_flows_of, packet_out, pair};
 use gateway::Unresolved;
 use loop_guard::LoopGuard;
 use openflow::{
-    Action, Answer, BufferId, Dpid, FlowMod, FlowStats, Message, PacketIn, PortNo, PortStatus,
+    Action, Answer, BufferId, Dpid, FlowMod, FlowStats, Message, PacketIn, PortNo, PortStatus, Xid,
 };
 use paths::Paths;
 use plan::Pipeline;
@@ -243,6 +244,7 @@ impl App for Forwarding {
         self.refresh(cx, out);
         self.follow_logical_ports(cx, out);
         self.greet_movers(cx, out);
+        self.judge_cables(cx, out);
         let port = status.port.port_no;
         let is_up = cx.ports.up_since(port).is_some();
         let entry = cx.ports.get(port).filter(|_| is_up);
@@ -303,6 +305,7 @@ impl App for Forwarding {
         self.guard.tick(self.now);
         self.flush_again(out);
         self.ask_for_echoes(cx, out);
+        self.judge_cables(cx, out);
         self.greet_movers(cx, out);
         if !self.snooping.is_calm(self.now) {
             self.snooping.expire(self.now);
@@ -310,6 +313,10 @@ impl App for Forwarding {
         if self.now >= self.aged_at + AGE_EVERY {
             self.age(cx, out);
         }
+    }
+
+    fn reply(&mut self, xid: Xid, message: &Message, now: Duration) -> bool {
+        self.probes.liveness.count(xid, message, now)
     }
 
     fn plan(&mut self, cx: &Context<'_>, installed: &mut tables::Pipeline, out: &mut dyn Out) {
@@ -438,7 +445,7 @@ impl Forwarding {
         self.stale_flows_until = self.now + Duration::from_secs(HARD_TIMEOUT_S.into());
         self.view = View::of(cx, false);
         self.vlans = cx.vlans.clone();
-        self.probes.follow_topology(cx, out);
+        self.probes.follow_topology(cx, true, out);
         self.paths = Paths::new(cx.topology.routes(cx.dpid));
         let (mut probed, mut gap) = (cx.probed, FAILOVER);
         let inherited = self.inherited.take();

@@ -94,6 +94,10 @@ impl Pipeline {
         self.setup == Some(setup.revision)
     }
 
+    pub(super) fn has_adopted(&self) -> bool {
+        self.has_adopted
+    }
+
     pub(super) fn layout(&self, cx: &Context<'_>) -> Layout {
         Layout::new(cx.setup, self.has_meters)
     }
@@ -395,7 +399,7 @@ impl Forwarding {
             has_paths,
         };
         all.add_services(switch, routing, [base, digest(&(ports, links))]);
-        all.add((base, ports), || ports::compile(at, setup, &roles, cx.vlans));
+        all.add((base, ports), || ports::compile(at, setup, dpid, &roles, cx.vlans));
     }
 
     fn role(&self, cx: &Context<'_>, entry: &PortEntry, up_since: Duration) -> Role {

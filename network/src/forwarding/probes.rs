@@ -6,7 +6,8 @@
 //! A link is reported only once both ends flood; otherwise the tree would lead into a port that drops everything. LLDP does not carry
 //! the sender's readiness, but both ends of a cable come up together, so the peer is ready [`HOLD_DOWN`] after its first frame.
 
-use crate::discovery::broadcast::{BroadcastProbe, ECHO_REPLY, ECHO_REQUEST};
+use super::liveness::Liveness;
+use crate::discovery::broadcast::{BroadcastProbe, ECHO_REPLY, ECHO_REQUEST, source_address};
 use crate::discovery::keyring::{Reach, Rejection, Signed, WINDOW};
 use crate::discovery::lldp::{self, Lldp};
 use crate::discovery::neighbours::{Neighbours, NewLink};
@@ -30,6 +31,7 @@ pub(super) struct Probes {
     /// When each port last got an echo.
     echoes: BTreeMap<PortNo, Duration>,
     asked_at: Duration,
+    pub(super) liveness: Liveness,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -109,14 +111,7 @@ impl Probes {
             let port = entry.port.port_no;
             if is_new(entry) || self.unattended.1.contains(&port) || self.echoes.contains_key(&port)
             {
-                let signed = cx.keys.sign(cx.dpid, port, Reach::Segment, cx.now);
-                let frame =
-                    [&ECHO_REQUEST.0, &BroadcastProbe { ready: false, signed }.encode()[6..]]
-                        .concat();
-                out.send(&Message::PacketOut(PacketOut::new(
-                    [Action::output(port)],
-                    Bytes::from(frame),
-                )));
+                out.send(&echo_request(cx, port));
                 self.asked_at = cx.now;
             }
         }
@@ -134,7 +129,15 @@ impl Probes {
             (it.signed.origin.dpid, it.signed.origin.port) == (cx.dpid, in_port)
                 && cx.keys.check(&it.signed, Reach::Segment, cx.now).is_ok()
         };
-        probe.filter(is_own).ok_or(DropReason::Reserved)?;
+        let asked_ms = probe.filter(is_own).ok_or(DropReason::Reserved)?.signed.origin.at_ms;
+        if let Some((from, from_port)) = self.liveness.peer(in_port)
+            && frame[6..].starts_with(&source_address(from, from_port).0)
+        {
+            let link = Link { from, from_port, to: cx.dpid, to_port: in_port };
+            self.liveness.hear(link, Some(asked_ms), cx.now);
+            self.neighbours.learn(link, Reach::Cable, Some(cx.now + HOLD_DOWN), cx.now);
+            return Ok(());
+        }
         self.neighbours.renew(in_port, cx.topology.unattended(), cx.now);
         self.echoes.insert(in_port, cx.now);
         Ok(())
@@ -145,6 +148,7 @@ impl Probes {
         self.unverified.is_empty()
             && self.unattended.1.is_empty()
             && self.echoes.is_empty()
+            && self.liveness.is_calm()
             && !self.neighbours.has_unreported()
             && self.announced.values().all(|(_, ready)| *ready)
     }
@@ -223,6 +227,7 @@ impl Probes {
             Reach::Cable => Some(cx.now + HOLD_DOWN),
             Reach::Segment => ready.then_some(cx.now),
         };
+        self.liveness.hear(link, None, cx.now);
         let has_room = self.neighbours.learn(link, reach, ready, cx.now);
         Ok(if has_room { Found::Link } else { Found::NoRoom })
     }
@@ -241,7 +246,11 @@ impl Probes {
         out: &mut dyn Out,
     ) {
         let may_link = |port: PortNo| cx.ports.get(port).is_some_and(|port| port.may_link());
-        let is_ready = |port| may_link(port) && cx.ports.up_since(port).is_some_and(&is_settled);
+        let is_ready = |port| {
+            may_link(port)
+                && self.liveness.is_live(cx, port)
+                && cx.ports.up_since(port).is_some_and(&is_settled)
+        };
         for NewLink { link, reach } in self.neighbours.new_links(cx.dpid, cx.now, is_ready) {
             out.tell(match reach {
                 Reach::Cable => AppEvent::LinkSeen(link),
@@ -250,8 +259,18 @@ impl Probes {
         }
     }
 
-    /// Adopts the cluster's links, and withdraws those at ports that are down.
-    pub(super) fn follow_topology(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+    /// Adopts the cluster's links, and withdraws those at ports that are down. The first topology of a term `is_inherited`.
+    pub(super) fn follow_topology(
+        &mut self,
+        cx: &Context<'_>,
+        is_inherited: bool,
+        out: &mut dyn Out,
+    ) {
+        // Only frames that come after a failure prove that it is over.
+        for (port, _) in cx.topology.closed(cx.dpid).filter(|it| !self.liveness.is_closed(it.0)) {
+            self.neighbours.forget_port(port);
+        }
+        self.liveness.follow(cx, is_inherited);
         self.neighbours.follow(cx.topology, cx.dpid, cx.now);
         for port in cx.topology.link_ports(cx.dpid) {
             let may_link = cx.ports.get(port).is_some_and(|port| port.may_link());
@@ -271,6 +290,11 @@ impl Probes {
             if cx.topology.contains_path(&link) {
                 out.tell(AppEvent::PathLost(link));
             }
+            // No owner would report the other direction.
+            if self.unattended.0.contains(&link.from) && cx.topology.contains_path(&link.reversed())
+            {
+                out.tell(AppEvent::PathLost(link.reversed()));
+            }
         }
     }
 
@@ -285,9 +309,11 @@ impl Probes {
         links.chain(paths).for_each(|lost| out.tell(lost));
     }
 
-    /// Returns whether discovery frames of a switch have come in by a port.
+    /// Returns whether discovery frames of a switch have come in by a port, or its cable has failed and may return.
     pub(super) fn has_neighbour(&self, port: PortNo) -> bool {
-        self.neighbours.has_any(port) || self.echoes.contains_key(&port)
+        self.neighbours.has_any(port)
+            || self.echoes.contains_key(&port)
+            || self.liveness.is_closed(port)
     }
 
     /// Returns whether nothing is to be flooded by a port: the cluster may be about to learn that it has a link.
@@ -295,6 +321,7 @@ impl Probes {
         let port = entry.port.port_no;
         self.neighbours.is_pending(port, cx.now)
             || self.echoes.contains_key(&port)
+            || self.liveness.is_closed(port)
             || self.refuses(cx, entry)
     }
 
@@ -306,6 +333,13 @@ impl Probes {
             && (!entry.may_link()
                 || (!cx.topology.has_segments() && self.neighbours.is_pending(port, cx.now)))
     }
+}
+
+/// Returns the packet-out of a frame that the switch behind `port` is to return.
+pub(super) fn echo_request(cx: &Context<'_>, port: PortNo) -> Message {
+    let signed = cx.keys.sign(cx.dpid, port, Reach::Segment, cx.now);
+    let frame = [&ECHO_REQUEST.0, &BroadcastProbe { ready: false, signed }.encode()[6..]].concat();
+    Message::PacketOut(PacketOut::new([Action::output(port)], Bytes::from(frame)))
 }
 
 /// The result of a discovery frame that was not rejected.

@@ -38,7 +38,7 @@ impl Spares {
 
     /// Delays the links that have joined the tree.
     pub(super) fn follow_tree(&mut self, cx: &Context<'_>, before: &View, view: &View) {
-        if cx.topology.has_spares() {
+        if cx.topology.has_spares() || cx.topology.has_open_spares() {
             let joined = &(&view.links - &view.silent) - &(&before.links - &before.silent);
             self.joining.extend(joined.into_iter().map(|port| (port, cx.now + JOIN_AFTER)));
         }
@@ -53,6 +53,7 @@ impl Spares {
             self.joining.entry(port).or_insert(cx.now + JOIN_AFTER);
         }
         self.planned.clone_from(&view.silent);
+        self.planned.extend(cx.topology.closed(cx.dpid).map(|(port, _)| port));
         if cx.topology.has_open_spares() {
             self.joining.values_mut().for_each(|from| *from = cx.now + JOIN_AFTER);
             self.planned.extend(self.joining.keys());

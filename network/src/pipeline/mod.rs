@@ -62,6 +62,7 @@ pub(crate) struct Layout {
     own: TableId,
     has_meters: bool,
     has_standard_copy: bool,
+    has_fifth_level: bool,
 }
 
 /// A section while it is written.
@@ -77,6 +78,7 @@ pub(crate) const METERS: [(MeterId, u32); 2] = [COPY_METER, FLOOD_METER];
 const RELAYED: u16 = layout::priorities::FIRST.first;
 const BONDED: u16 = RELAYED + 1;
 const FROM_BOX: u16 = RELAYED + 3;
+const ECHOES: u16 = layout::priorities::FIRST.last;
 /// Packets after `continue` take the first of three: to the rules, to the services, to forwarding.
 const CONTINUED: [u16; 3] = [RELAYED + 7, RELAYED + 6, RELAYED + 5];
 /// Moves the priorities of stages away from round numbers, by which scripts find their own flows in a dump.
@@ -102,6 +104,7 @@ impl Layout {
             own: setup.table,
             has_meters,
             has_standard_copy: setup.has_standard_copy,
+            has_fifth_level: setup.has_fifth_level,
         }
     }
 

@@ -299,6 +299,7 @@ impl Network {
                 Command::Tell(
                     event @ (AppEvent::AddressGone(..)
                     | AppEvent::Spares(_)
+                    | AppEvent::LinkFailed(_)
                     | AppEvent::Duplicates(_)
                     | AppEvent::Switching(_)
                     | AppEvent::Refused(_)),

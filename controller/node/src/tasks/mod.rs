@@ -26,6 +26,7 @@ pub(crate) mod leader_clock;
 pub(crate) mod load;
 mod moves;
 pub(crate) mod other_cluster;
+pub(crate) mod outages;
 mod overload;
 pub(crate) mod presence;
 pub(crate) mod reach;

@@ -5,6 +5,7 @@ use crate::registry::Registry;
 use consensus::{Consensus, StateChange};
 use migration::ownership::Level;
 use network::Topology;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -23,7 +24,8 @@ pub(crate) async fn run(
         let (graph, spares) = consensus.read(|state| {
             let links = Vec::from_iter(state.links().iter().copied());
             let paths = Vec::from_iter(state.paths().iter().copied());
-            ((links, paths, state.level(), state.unattended()), state.spares())
+            let closed = BTreeSet::from_iter(state.closed_links());
+            ((links, paths, closed, state.level(), state.unattended()), state.spares())
         });
         // Each switch reports its spares, and few reports concern another switch.
         if known.as_ref() == Some(&graph) {
@@ -34,13 +36,17 @@ pub(crate) async fn run(
             }
             continue;
         }
-        let (links, paths, level, unattended) = known.insert(graph).clone();
+        let (links, paths, closed, level, unattended) = known.insert(graph).clone();
         // Releases without segments compute another tree, so all nodes use that one until the level rises.
         let next = match level >= Level::SECOND {
             true => Topology::with_segments(links, paths),
             false => Topology::new(links),
         };
-        let next = next.with_unattended(unattended).with_spares(spares).after(&topology.borrow());
+        let next = next
+            .with_closed(closed)
+            .with_unattended(unattended)
+            .with_spares(spares)
+            .after(&topology.borrow());
         topology.send_replace(Arc::new(next));
         registry.nudge_all();
     }

@@ -167,7 +167,7 @@ const OF_APPS: [(&str, Role, &str); 3] = [
 ];
 
 /// Every method, its minimum role, and its name on the command line.
-const METHODS: [(&str, Role, &str); 53] = [
+const METHODS: [(&str, Role, &str); 54] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -207,6 +207,7 @@ const METHODS: [(&str, Role, &str); 53] = [
     ("ConnectHosts", Role::Operator, "connect"),
     ("SetPolicy", Role::Operator, "policy"),
     ("ForgetHost", Role::Operator, "host forget"),
+    ("ForgetLink", Role::Operator, "link forget"),
     ("RemoveFlows", Role::Operator, "flow remove"),
     ("Migrate", Role::Operator, "migrate"),
     ("MigrateGroup", Role::Operator, "migrate group"),

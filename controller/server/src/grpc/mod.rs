@@ -206,6 +206,10 @@ impl Admin for Service {
         Ok(self.scope(&request).answer(self.0.list_incidents()))
     }
 
+    async fn forget_link(&self, request: Request<ForgetLinkRequest>) -> Reply<DownLink> {
+        self.0.forget_link(Attributed::of(request)).await.map(Response::new)
+    }
+
     async fn list_links(&self, request: Request<ListLinksRequest>) -> Reply<ListLinksReply> {
         Ok(self.scope(&request).answer(self.0.list_links()))
     }

@@ -4,10 +4,12 @@ use super::request::Attributed;
 use super::{Operations, parse};
 use crate::convert::link_of;
 use baton_proto::admin as proto;
-use migration::ownership::Level;
+use migration::ownership::{Level, Op, Subject};
 use network::{
-    Directory, HostRecord, Link, MAX_VLAN, Names, NoHost, Station, Topology, Transit, paths_between,
+    Directory, HostRecord, Link, MAX_VLAN, Names, NoHost, Outage, Station, Topology, Transit,
+    paths_between,
 };
+use openflow::PortNo;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -64,7 +66,39 @@ impl Operations {
         let (answered_by, applied) = self.progress();
         let cables = cables.into_iter().map(|link| link_of(link, false));
         let links = cables.chain(bridged.into_iter().map(|link| link_of(link, true)));
-        proto::ListLinksReply { answered_by, applied, links: links.collect() }
+        let down =
+            self.node.consensus.read(|state| state.outages().iter().map(down_link_of).collect());
+        proto::ListLinksReply { answered_by, applied, links: links.collect(), down }
+    }
+
+    /// Forgets a cable that is down; returns what was known of it.
+    pub(crate) async fn forget_link(
+        &self,
+        call: Attributed<proto::ForgetLinkRequest>,
+    ) -> Result<proto::DownLink, Status> {
+        let run = async {
+            let (requester, end) =
+                (self.requester(&call)?, (parse(&call.request.dpid)?, PortNo(call.request.port)));
+            self.catch_up().await?;
+            let (cable, known) = self.node.consensus.read(|state| {
+                let (is_there, port) =
+                    (|link: &Link| link.ends().contains(&end), Subject::Port(end.0, end.1));
+                match state.outages().iter().find(|(cable, _)| is_there(cable)) {
+                    Some(outage) => Ok((*outage.0, down_link_of(outage))),
+                    None if state.links().iter().chain(state.paths()).any(is_there) => {
+                        Err(Status::failed_precondition(format!("the link at {port} is up")))
+                    }
+                    None => Err(Status::not_found(format!("{port} has no link"))),
+                }
+            })?;
+            if !call.request.dry_run {
+                let op = Op::ForgetLink(cable, requester.reason.clone());
+                self.propose(requester, op).await?;
+                self.catch_up().await?;
+            }
+            Ok(known)
+        };
+        self.audited(&call, run).await
     }
 
     /// Returns every path between two hosts.
@@ -129,6 +163,18 @@ pub(super) fn host_of(directory: &Directory, host: &HostRecord) -> proto::Host {
         since_s: *since_s,
         heard_s: *heard_s,
         moves: *moves,
+    }
+}
+
+fn down_link_of((cable, outage): (&Link, &Outage)) -> proto::DownLink {
+    let proto::Link { from, from_port, to, to_port, .. } = link_of(*cable, false);
+    proto::DownLink {
+        from,
+        from_port,
+        to,
+        to_port,
+        since_ms: outage.at_ms,
+        silent: outage.is_closed.contains(&true),
     }
 }
 

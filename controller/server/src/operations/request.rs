@@ -123,6 +123,7 @@ change_requests! {
     DeclareRequest: "declare", |it| switch(&it.dpid), it.dry_run;
     ConnectHostsRequest: "connect", |it| format!("{} connections", it.changes.len()), it.dry_run;
     SetPolicyRequest: "policy", |it| String::new(), it.dry_run;
+    ForgetLinkRequest: "link forget", |it| format!("port {} of {}", it.port, switch(&it.dpid)), it.dry_run;
     ForgetHostRequest: "host forget", |it| format!("host {}", it.host), it.dry_run;
     RemoveFlowsRequest: "flow remove", |it| switch(&it.dpid), it.dry_run;
     MigrateRequest: "migrate", |it| switch(&it.dpid), it.dry_run;

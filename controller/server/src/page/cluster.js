@@ -15,6 +15,7 @@ export class Cluster {
   /** The names of bridges by datapath id. Events do not have them. */
   bridges = new Map();
   links = [];
+  downLinks = [];
   /** Hosts by datapath id. */
   hosts = new Map();
   /** Packet-ins a second by datapath id. */

@@ -90,6 +90,7 @@ class Page {
   async askNetwork() {
     const [links, hosts] = await Promise.all([ask("v1/links"), ask("v1/hosts")]);
     this.cluster.links = links.links;
+    this.cluster.downLinks = links.down ?? [];
     this.cluster.takeHosts(hosts.hosts);
   }
 

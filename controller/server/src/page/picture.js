@@ -43,7 +43,7 @@ export class Picture {
     this.shown = shown;
     if (this.links !== cluster.links) {
       this.links = cluster.links;
-      this.joined = cablesOf(cluster.links);
+      this.joined = cablesOf([...cluster.links, ...cluster.downLinks.map((link) => ({ ...link, isDown: true }))]);
       this.neighbours = neighboursOf(this.joined);
     }
     set(this.section, "class", cluster.switches.size ? null : "is-empty");
@@ -82,7 +82,7 @@ export class Picture {
       set(line, "y1", from[1]);
       set(line, "x2", to[0]);
       set(line, "y2", to[1]);
-      set(line, "class", it.bridged ? "bridged" : it.ports.length > 1 ? "several" : null);
+      set(line, "class", it.isDown ? "down" : it.bridged ? "bridged" : it.ports.length > 1 ? "several" : null);
       const traffic = this.cluster.traffic.of(it.from, it.own);
       // The width grows with each tenfold of the traffic, from that of discovery alone.
       const level = Math.max(0, Math.min(MAX_LEVEL, Math.floor(Math.log10((traffic ?? 0) / IDLE_BITS)) + 1));
@@ -176,7 +176,8 @@ function cablesOf(links) {
     const [from, to] = isForward ? [link.from, link.to] : [link.to, link.from];
     const ports = isForward ? [link.from_port, link.to_port] : [link.to_port, link.from_port];
     const cable = cables.get(`${from} ${to}`) ?? { from, to, bridged: link.bridged, ports: [], own: [] };
-    const text = `port ${ports[0]} to port ${ports[1]}`;
+    const text = `port ${ports[0]} to port ${ports[1]}${link.isDown ? ": down" : ""}`;
+    cable.isDown ||= link.isDown;
     if (!cable.ports.includes(text)) {
       cable.ports.push(text);
       cable.own.push(ports[0]);

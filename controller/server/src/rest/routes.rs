@@ -91,6 +91,7 @@ routes! {
         get "/v1/hosts" ListHosts, list_hosts;
         delete "/v1/hosts/{host}" ForgetHost, forget_host;
         get "/v1/links" ListLinks, list_links;
+        delete "/v1/links/{dpid}/{port}" ForgetLink, forget_link;
         get "/v1/incidents" ListIncidents, list_incidents;
         get "/v1/paths" ShowPaths, show_paths;
         get "/v1/why" Why, why;

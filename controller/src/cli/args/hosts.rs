@@ -31,13 +31,29 @@ pub(in crate::cli) struct HostForget {
     pub(in crate::cli) options: ChangeOptions,
 }
 
-#[derive(Clone, Copy, Debug, Subcommand)]
+#[derive(Debug, Subcommand)]
 #[command(defer = true)]
 pub(in crate::cli) enum LinkVerb {
     /// List the links between switches
     #[command(after_help = "Examples:
   baton link list")]
     List,
+    /// Forget a link that is down for good, so that its ports can have hosts
+    #[command(after_help = "Examples:
+  baton link forget s1 3
+  baton link forget s1 3 --reason 'tunnel removed'")]
+    Forget(LinkForget),
+}
+
+#[derive(Args, Debug)]
+pub(in crate::cli) struct LinkForget {
+    /// Switch at either end: name of its bridge, like s1, or datapath id in hexadecimal
+    #[arg(value_parser = switch)]
+    pub(in crate::cli) switch: Switch,
+    /// Number of the link's port at that switch
+    pub(in crate::cli) port: u32,
+    #[command(flatten)]
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 #[derive(Args, Clone, Debug)]

@@ -193,6 +193,8 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Name(_)
         | Op::Descend(_)
         | Op::BlockName(..)
+        | Op::FailLinks(_)
+        | Op::ForgetLink(..)
         | Op::Enrol { .. }
         | Op::Label { .. }
         | Op::Pin { .. }

@@ -45,9 +45,11 @@ pub struct Topology {
     /// For each switch that forwards by itself, the links by which it is known to flood nothing.
     spares: BTreeMap<Dpid, BTreeSet<PortNo>>,
     has_open_spares: bool,
+    /// Ports whose cable has failed while they stayed up, each with its other end.
+    closed: BTreeMap<End, End>,
 }
 
-type End = (Dpid, PortNo);
+pub(crate) type End = (Dpid, PortNo);
 
 /// Counts of losses since this node started; each may make learnt addresses stale.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -108,6 +110,23 @@ impl Topology {
         Self { unattended, ..self }
     }
 
+    /// Returns the same graph, in which these links are down, and the ports that they end at take no hosts and no floods.
+    #[must_use]
+    pub fn with_closed(self, links: BTreeSet<Link>) -> Self {
+        let digest = if links.is_empty() {
+            self.digest
+        } else {
+            self.digest ^ stable_digest(&BTreeSet::new(), &links)
+        };
+        let closed = links.into_iter().map(Link::ends).map(|[from, to]| (to, from)).collect();
+        Self { closed, digest, ..self }
+    }
+
+    /// Returns the closed ports of a switch, each with the other end of its cable.
+    pub(crate) fn closed(&self, dpid: Dpid) -> impl Iterator<Item = (PortNo, End)> {
+        self.closed.range(ports_of(dpid)).map(|((_, port), peer)| (*port, *peer))
+    }
+
     /// Returns the same graph, with the links by which switches are known to flood nothing. It waits only for these switches, and not
     /// for those that are unattended by now.
     #[must_use]
@@ -120,6 +139,11 @@ impl Topology {
                 && may_flood(end)
                 && (wire.segment.is_some() || may_flood(&wire.peer))
         });
+        // A cable that has failed may still work in one direction.
+        let has_open_spares = has_open_spares
+            || self.closed.iter().any(|(end, peer)| {
+                !self.unattended.contains(&end.0) && may_flood(end) && may_flood(peer)
+            });
         Self { spares, has_open_spares, ..self }
     }
 
@@ -430,11 +454,11 @@ fn join_segments(
 
 /// Connected components of switches, as disjoint sets.
 #[derive(Debug, Default)]
-struct Components(BTreeMap<Dpid, Dpid>);
+pub(super) struct Components(BTreeMap<Dpid, Dpid>);
 
 impl Components {
     /// Joins the components of two switches; returns whether they were separate.
-    fn join(&mut self, a: Dpid, b: Dpid) -> bool {
+    pub(super) fn join(&mut self, a: Dpid, b: Dpid) -> bool {
         let (a, b) = (self.find(a), self.find(b));
         if a != b {
             self.0.insert(a.max(b), a.min(b));
@@ -442,7 +466,7 @@ impl Components {
         a != b
     }
 
-    fn find(&mut self, dpid: Dpid) -> Dpid {
+    pub(super) fn find(&mut self, dpid: Dpid) -> Dpid {
         let mut root = dpid;
         while let Some(&next) = self.0.get(&root) {
             root = next;

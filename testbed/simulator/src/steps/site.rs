@@ -4,7 +4,7 @@ use super::Action;
 use crate::cluster::OPENFLOW_PORT;
 use crate::lab::{Stuck, wait};
 use baton_lab::harness::{VirtualSwitch, ensure};
-use baton_proto::admin::{ForgetSwitchRequest, ListLinksRequest};
+use baton_proto::admin::{ForgetLinkRequest, ForgetSwitchRequest, ListLinksRequest};
 use baton_proto::client::Client;
 use openflow::{Dpid, ofctl};
 use std::rc::Rc;
@@ -40,7 +40,22 @@ impl Action {
             sleep(HOST_INTERVAL).await;
         }
         self.insist_on("connections: []").await?;
-        drop((cables, switches));
+        drop(cables);
+        wait("the failure of the cables", async || {
+            let links = self.call(&list).await?.into_inner().links;
+            ensure(links.iter().all(|link| link.bridged), links)
+        })
+        .await?;
+        let request = ForgetLinkRequest {
+            dpid: DPIDS[0].to_string(),
+            port: FIRST_LINK_PORT,
+            ..Default::default()
+        };
+        // Another fault may keep the reply from coming.
+        drop(
+            self.call(&async |mut client: Client| client.forget_link(request.clone()).await).await,
+        );
+        drop(switches);
         for dpid in DPIDS {
             let forget = async |mut client: Client| {
                 let request = ForgetSwitchRequest { dpid: dpid.to_string(), ..Default::default() };

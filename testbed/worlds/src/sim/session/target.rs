@@ -41,6 +41,7 @@ impl Builder {
                 has_pipeline: flat::Switch::has_pipeline(is_open_vswitch, version, has_guest),
                 has_standard_copy: version >= Version::V1_5,
                 checks_addresses: log.level() >= Level::THIRD,
+                has_fifth_level: log.level() >= Level::FIFTH,
                 flows,
                 ..Setup::default()
             }),
