@@ -85,6 +85,8 @@ pub enum AppEvent {
     Spares(std::collections::BTreeSet<PortNo>),
     /// The link carries nothing, although its port is up. This is repeated until the topology shows it.
     LinkFailed(Link),
+    /// A rule that logs has denied a packet: the rule's number from 1, its text, and the packet as a match.
+    Denied(usize, String, String),
 }
 
 /// An IP address that two hosts answer for.

@@ -41,10 +41,11 @@ pub use policy::gateways::{
 };
 pub use policy::interfaces::{Interface, Interfaces};
 pub use policy::site::{
-    Assigned, EVERY_SWITCH, MAX_POLICY_BYTES, Mode, NoMode, NoPolicy, Policy, PolicyChange,
+    Assigned, EVERY_SWITCH, MAX_POLICY_BYTES, Mode, NoMode, NoPolicy, Numberings, Policy,
+    PolicyChange,
 };
 pub use policy::token_bucket::TokenBucket;
-pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, VlanMode, Vlans};
+pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, VlanMode, Vlans, port_range};
 pub use policy::{connection, entries, reach, rules};
 pub use stats::{DropReason, Stats};
 pub use tables::miss;

@@ -65,9 +65,9 @@ layout! {
         CHAINS: Span<u8> = span(191, 194);
         /// Reserved for upgrades: the service `multicast`.
         MULTICAST: Span<u8> = span(195, 199);
-        /// The inner steps of the pipeline. If a declared flow uses one of them, they take the highest 24 in a row that are free.
+        /// The inner steps of the pipeline. A step whose table a declared flow uses takes a free one from 213 down.
         STEPS: Span<u8> = span(215, 238);
-        /// The pipeline. If a declared flow uses one of them, it takes the highest 15 in a row that are free.
+        /// The pipeline. A stage whose table a declared flow uses takes a free one from 214 down.
         PIPELINE: Span<u8> = span(239, 253);
     }
 
@@ -118,6 +118,8 @@ layout! {
         MOVES: Mark = Mark { unseen: "reg12=0/4", set: "load:1->NXM_NX_REG12[2]" };
         /// Reserved for upgrades: the service `multicast` has not seen the packet.
         MULTICAST: Mark = Mark { unseen: "reg12=0/8", set: "load:1->NXM_NX_REG12[3]" };
+        /// Access rules: the sets that have a packet's source, and in `reg11` those that have its destination.
+        SETS: Key<u32> = nxm::REG9;
         /// The pipeline: flags of the services, from bit 4 on.
         FLAGS: Key<u32> = nxm::REG12;
         /// The pipeline: a connection's zone, a port, or a set of ports.
@@ -154,6 +156,8 @@ layout! {
         COPIES: MeterId = MeterId(0xba71);
         /// The pipeline: floods.
         FLOODS: MeterId = MeterId(0xba72);
+        /// The packets that rules log.
+        LOGS: MeterId = MeterId(0xba73);
         /// Rules with a rate.
         RATES: Span<u32> = span(0xba80, 0xbe7f);
     }

@@ -9,6 +9,7 @@
 //!
 //! Producers say what the switch should have, and send nothing themselves. The crate has no sockets, clock, randomness or logging.
 
+mod bundle;
 pub mod cookie;
 mod declared;
 mod exchange;

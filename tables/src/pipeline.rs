@@ -8,7 +8,10 @@
 //!
 //! A change adds the new flows, waits for a barrier, adds the flows that lead to them, and then deletes the old ones. If the switch
 //! refuses a rule, the old list stays in force; without one, no packet passes.
+//!
+//! Two changes alter flows that are in force, and so take a [`Bundle`]: an edit within a list of rules, and a move to other tables.
 
+use crate::bundle::Bundle;
 use crate::cookie;
 use crate::declared::content;
 use crate::exchange::{Requests, Tracker, backoff};
@@ -17,9 +20,9 @@ use crate::meter::packet_flags;
 use crate::removal::removal;
 use crate::stage::Stage;
 use openflow::{
-    BandEffect, ErrorCode, ErrorMessage, FlowMod, FlowRemoved, FlowRemovedReason, FlowStatsRequest,
-    Message, MeterBand, MeterFlags, MeterId, MeterMod, MeterModCommand, MultipartReplyBody,
-    MultipartRequestBody, Version, ofctl,
+    BandEffect, BundleControlType, ErrorCode, ErrorMessage, FlowMod, FlowRemoved,
+    FlowRemovedReason, FlowStatsRequest, Message, MeterBand, MeterFlags, MeterId, MeterMod,
+    MeterModCommand, MultipartReplyBody, MultipartRequestBody, TableId, Version, ofctl,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -56,6 +59,11 @@ pub struct Pipeline {
     /// The sections that `installed` consists of; none right after a reading.
     sections: Option<Vec<Section>>,
     queue: VecDeque<Change>,
+    /// The sections of rules that are edited in place, for the next plan and for the last.
+    rules: [Arc<[Section]>; 2],
+    /// Whether the next plan moves stages to other tables, and whether the last one does.
+    moves: [bool; 2],
+    bundle: Option<Bundle>,
     /// The meters that the flows use, with their packets a second.
     meters: &'static [(MeterId, u32)],
     /// The meters of rules, and those that the switch was sent.
@@ -84,11 +92,32 @@ enum State {
 
 #[derive(Clone, Debug)]
 enum Change {
-    Add(Section, usize),
+    Plain(Edit),
     /// What follows waits until the switch has taken what came before.
     Wait,
-    Delete(u64),
     Meter(MeterModCommand, MeterMod),
+    /// Opens the bundle. If an earlier term has left it open, the switch empties it.
+    Open,
+    Bundled(Edit),
+    Commit,
+}
+
+#[derive(Clone, Debug)]
+enum Edit {
+    Add(Section, usize),
+    Delete(u64),
+    /// Deletes the withdrawn flows of users from a table that the pipeline takes back.
+    Vacate(TableId),
+}
+
+/// What a message to the switch was.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Sent {
+    /// It adds the flow with this cookie.
+    Flow(u64),
+    Bundled,
+    Commit,
+    Other,
 }
 
 /// A query of the pipeline's tracker.
@@ -130,6 +159,9 @@ impl Pipeline {
             mismatches: BTreeMap::new(),
             sections: None,
             queue: VecDeque::new(),
+            rules: Default::default(),
+            moves: [false; 2],
+            bundle: None,
             meters: &[],
             rates: Default::default(),
             has_meters: false,
@@ -191,22 +223,75 @@ impl Pipeline {
         self.rates[0] = rates;
     }
 
+    /// Sets the sections of rules that the next plan has besides its own. With any, a list that stays in force is edited in place.
+    #[doc(hidden)]
+    pub fn set_rules(&mut self, rules: Arc<[Section]>) {
+        self.rules[0] = rules;
+    }
+
+    /// Says that the next plan moves stages to other tables.
+    #[doc(hidden)]
+    pub fn expect_move(&mut self) {
+        self.moves[0] = true;
+    }
+
+    /// Returns whether it can take a [repair](Self::repair).
+    #[doc(hidden)]
+    pub fn takes_repairs(&self) -> bool {
+        let is_moving = self.moves[1] && !self.queue.is_empty();
+        matches!(self.state, State::Idle | State::Counting | State::Sending)
+            && self.sections.is_some()
+            && !is_moving
+    }
+
+    /// Replaces one section of the last plan, ahead of all that waits; returns whether that changes a flow. It must not depend on any other.
+    #[doc(hidden)]
+    pub fn repair(&mut self, place: usize, section: Section) -> bool {
+        let Some(sections) = &mut self.sections else { return false };
+        let before = std::mem::replace(&mut sections[place], Arc::clone(&section));
+        let wanted = BTreeSet::from_iter(section.iter().map(|flow| flow.cookie));
+        self.queue.retain(|change| match change {
+            Change::Plain(Edit::Add(of, _)) => !Arc::ptr_eq(of, &before),
+            // Its successor may have replaced it already.
+            Change::Plain(Edit::Delete(cookie)) if wanted.contains(cookie) => {
+                self.installed.remove(cookie);
+                false
+            }
+            _ => true,
+        });
+        let missing = (0..section.len())
+            .filter(|index| !self.installed.contains_key(&section[*index].cookie));
+        let old = before.iter().map(|flow| flow.cookie).filter(|cookie| !wanted.contains(cookie));
+        let waiting = self.queue.len();
+        for edit in missing
+            .map(|index| Edit::Add(Arc::clone(&section), index))
+            .chain(old.map(Edit::Delete))
+            .rev()
+        {
+            self.queue.push_front(Change::Plain(edit));
+        }
+        self.queue.len() > waiting
+    }
+
     /// Makes the switch have these sections, and the meters that they use, with their packets a second.
     ///
     /// It must be [idle](Self::is_idle). Every plan has the same number of sections; one that is the same allocation is not compared.
     pub fn install(&mut self, sections: Vec<Section>, meters: &'static [(MeterId, u32)]) {
         let before = self.sections.take();
-        let is_new = |place: &usize| {
-            before.as_ref().is_none_or(|before| !Arc::ptr_eq(&before[*place], &sections[*place]))
-        };
-        let changed = || (0..sections.len()).filter(is_new);
-        let mut old: BTreeSet<u64> = match &before {
+        let rules = Arc::clone(&self.rules[0]);
+        let former_rules = std::mem::replace(&mut self.rules[1], Arc::clone(&rules));
+        self.moves = [false, self.moves[0]];
+        let (changed, mut old): (Vec<&Section>, BTreeSet<u64>) = match &before {
             Some(before) => {
-                changed().flat_map(|place| before[place].iter()).map(|flow| flow.cookie).collect()
+                let gone = differing(&former_rules, &rules).chain(differing(before, &sections));
+                (
+                    differing(&rules, &former_rules).chain(differing(&sections, before)).collect(),
+                    gone.flat_map(|section| section.iter()).map(|flow| flow.cookie).collect(),
+                )
             }
             None => {
                 self.refusal = None;
-                self.installed.keys().copied().collect()
+                (rules.iter().chain(&sections).collect(), self.installed.keys().copied().collect())
             }
         };
         let [rates, sent] = self.rates.clone();
@@ -215,29 +300,55 @@ impl Pipeline {
             let commands = [MeterModCommand::Add, MeterModCommand::Modify];
             self.queue.extend(commands.map(|command| Change::Meter(command, rate.clone())));
         }
-        let mut entries = Vec::new();
-        for section in changed().map(|place| &sections[place]) {
+        let mut new = Vec::new();
+        for section in changed {
             for (index, flow) in section.iter().enumerate() {
                 old.remove(&flow.cookie);
-                let change = || Change::Add(Arc::clone(section), index);
-                match Stage::of(flow.cookie) {
-                    _ if self.has(flow) => {}
-                    Some(Stage::Entry | Stage::Select) => entries.push((flow, change())),
-                    _ => self.queue.push_back(change()),
-                }
+                new.extend(
+                    (!self.has(flow)).then(|| (flow, Edit::Add(Arc::clone(section), index))),
+                );
             }
         }
+        self.queue_bundle(&mut new, &mut old);
+        let is_entry = |(flow, _): &(&FlowMod, _)| {
+            matches!(Stage::of(flow.cookie), Some(Stage::Entry | Stage::Select))
+        };
+        let (mut entries, others): (Vec<_>, Vec<_>) = new.into_iter().partition(is_entry);
+        self.queue.extend(others.into_iter().map(|(_, edit)| Change::Plain(edit)));
         // The list is chosen before packets are sent to it, and the rules are in force before anything is forwarded.
         entries.sort_by_key(|(flow, _)| std::cmp::Reverse((Stage::of(flow.cookie), flow.priority)));
         self.queue.extend((!entries.is_empty()).then_some(Change::Wait));
-        self.queue.extend(entries.into_iter().map(|(_, change)| change));
+        self.queue.extend(entries.into_iter().map(|(_, edit)| Change::Plain(edit)));
         // Cookies sort by stage, so entries go first.
-        self.queue.extend(old.into_iter().map(Change::Delete));
+        self.queue.extend(old.into_iter().map(Edit::Delete).map(Change::Plain));
         let unused =
             sent.into_iter().filter(|old| rates.iter().all(|it| it.meter_id != old.meter_id));
         self.queue.extend(unused.map(|old| Change::Meter(MeterModCommand::Delete, old)));
         self.rates[1] = rates;
         (self.sections, self.meters) = (Some(sections), meters);
+    }
+
+    /// Takes the additions and deletions that must happen at once, and queues them as a bundle.
+    fn queue_bundle(&mut self, new: &mut Vec<(&FlowMod, Edit)>, old: &mut BTreeSet<u64>) {
+        let keeps_list = !self.rules[1].is_empty()
+            && new.iter().all(|(flow, _)| Stage::of(flow.cookie) != Some(Stage::Select));
+        let is_bundled = |cookie| self.moves[1] || keeps_list && is_of_rules(cookie);
+        let tables = new
+            .iter()
+            .filter(|(flow, _)| self.moves[1] && Stage::of(flow.cookie) != Some(Stage::Entry));
+        let mut edits = Vec::from_iter(
+            BTreeSet::from_iter(tables.map(|(flow, _)| flow.table_id))
+                .into_iter()
+                .map(Edit::Vacate),
+        );
+        edits.extend(new.extract_if(.., |(flow, _)| is_bundled(flow.cookie)).map(|(_, edit)| edit));
+        edits.extend(old.extract_if(.., |cookie| is_bundled(*cookie)).map(Edit::Delete));
+        if !edits.is_empty() {
+            self.queue.push_back(Change::Open);
+            self.queue.extend(edits.into_iter().map(Change::Bundled));
+            // A switch would commit a bundle without the flows that it has refused. What follows depends on the outcome.
+            self.queue.extend([Change::Wait, Change::Commit, Change::Wait]);
+        }
     }
 
     pub(crate) fn follow(&mut self, usage: PipelineUse, keeps_rules: bool) {
@@ -289,6 +400,7 @@ impl Pipeline {
             && out.ask(Query::Flows(BTreeMap::new()), MultipartRequestBody::Flow(ours()))
         {
             self.queue.clear();
+            self.bundle = None;
             self.has_sent_meters &= !self.is_in_doubt() && self.refusal.is_none();
             (self.state, self.is_in_doubt) = (State::Reading, false);
         }
@@ -306,21 +418,30 @@ impl Pipeline {
         while out.changes() < BATCH
             && let Some(change) = self.queue.pop_front()
         {
-            let is_rule = |cookie| {
-                matches!(Stage::of(cookie), Some(Stage::Track | Stage::Select | Stage::Rules))
-            };
             let is_sent = match &change {
                 Change::Wait if out.changes() > 0 => break,
                 Change::Wait => true,
                 // It would take the flows of the old list with it.
                 Change::Meter(MeterModCommand::Delete, _) if self.lacks_rules() => true,
                 Change::Meter(command, wanted) => out.send(
-                    None,
+                    Sent::Other,
                     &Message::MeterMod(MeterMod { command: *command, ..wanted.clone() }),
                 ),
-                Change::Add(section, index) => self.add(&section[*index], now, out),
-                Change::Delete(cookie) if self.lacks_rules() && is_rule(*cookie) => true,
-                Change::Delete(cookie) => self.delete(*cookie, out),
+                Change::Plain(edit @ Edit::Add(section, index)) => {
+                    self.add(section[*index].cookie, &edit.message(), now, out)
+                }
+                Change::Plain(Edit::Delete(cookie))
+                    if self.lacks_rules() && is_of_rules(*cookie) =>
+                {
+                    true
+                }
+                Change::Plain(edit) => self.delete(edit, out),
+                Change::Open => {
+                    self.bundle = Some(Bundle { used_at: now, ..Bundle::default() });
+                    out.send(Sent::Other, &Bundle::control(BundleControlType::OpenRequest))
+                }
+                Change::Bundled(edit) => self.add_to_bundle(edit, now, out),
+                Change::Commit => self.commit(out),
             };
             if !is_sent {
                 self.queue.push_front(change);
@@ -333,33 +454,67 @@ impl Pipeline {
     }
 
     /// Returns `false` if a message may not be sent now.
-    fn add(&mut self, flow: &FlowMod, now: Duration, out: &mut Requests<'_, Self>) -> bool {
-        let stage = Stage::of(flow.cookie);
+    fn add(
+        &mut self,
+        cookie: u64,
+        message: &Message,
+        now: Duration,
+        out: &mut Requests<'_, Self>,
+    ) -> bool {
+        let stage = Stage::of(cookie);
         if stage == Some(Stage::Select) && self.lacks_rules() {
             return true;
         }
         if stage >= Some(Stage::Port) && self.has_meters && !self.has_sent_meters {
             let add = |wanted| Message::MeterMod(meter(wanted));
-            self.has_sent_meters = self.meters.iter().all(|wanted| out.send(None, &add(*wanted)));
+            self.has_sent_meters =
+                self.meters.iter().all(|wanted| out.send(Sent::Other, &add(*wanted)));
         }
-        let message = Message::FlowMod(flow.clone());
+
         // Only a flood to a thousand ports is too long for a message.
-        let fits = |version| ofctl::can_say(version, &message).is_ok();
+        let fits = |version| ofctl::can_say(version, message).is_ok();
         if stage >= Some(Stage::Flood) && !fits(Version::V1_3) && !fits(Version::V1_5) {
-            self.reject(flow.cookie, ErrorCode::BAD_ACTION_TOO_MANY, now);
+            self.reject(cookie, ErrorCode::BAD_ACTION_TOO_MANY, now);
             return true;
         }
-        let is_sent = out.send(Some(flow.cookie), &message);
-        self.installed.extend(is_sent.then_some((flow.cookie, AS_WANTED)));
+        let is_sent = out.send(Sent::Flow(cookie), message);
+        self.installed.extend(is_sent.then_some((cookie, AS_WANTED)));
         is_sent
     }
 
-    fn delete(&mut self, cookie: u64, out: &mut Requests<'_, Self>) -> bool {
-        let deletion = FlowMod::delete().with_cookie_filter(cookie, u64::MAX);
-        let is_sent = out.send(None, &Message::FlowMod(deletion));
-        if is_sent {
-            self.installed.remove(&cookie);
-            self.mismatches.remove(&cookie);
+    fn delete(&mut self, edit: &Edit, out: &mut Requests<'_, Self>) -> bool {
+        let is_sent = out.send(Sent::Other, &edit.message());
+        if is_sent && let Edit::Delete(cookie) = edit {
+            self.installed.remove(cookie);
+            self.mismatches.remove(cookie);
+        }
+        is_sent
+    }
+
+    fn add_to_bundle(&mut self, edit: &Edit, now: Duration, out: &mut Requests<'_, Self>) -> bool {
+        let is_sent = out.send(Sent::Bundled, &Bundle::wrap(edit.message()));
+        if is_sent && let Some(bundle) = &mut self.bundle {
+            bundle.used_at = now;
+            match edit {
+                Edit::Add(section, index) => bundle.added.push(section[*index].cookie),
+                Edit::Delete(cookie) => bundle.deleted.push(*cookie),
+                Edit::Vacate(_) => {}
+            }
+        }
+        is_sent
+    }
+
+    fn commit(&mut self, out: &mut Requests<'_, Self>) -> bool {
+        // After a refusal, the switch lacks a part of this bundle, or the flows that it was computed from.
+        if self.lacks_rules() {
+            self.bundle = None;
+            return out.send(Sent::Other, &Bundle::control(BundleControlType::DiscardRequest));
+        }
+        let is_sent = out.send(Sent::Commit, &Bundle::control(BundleControlType::CommitRequest));
+        // The switch reports the removed flows before it replies.
+        for cookie in self.bundle.iter().filter(|_| is_sent).flat_map(|bundle| &bundle.deleted) {
+            self.installed.remove(cookie);
+            self.mismatches.remove(cookie);
         }
         is_sent
     }
@@ -376,8 +531,7 @@ impl Pipeline {
 }
 
 impl Tracker for Pipeline {
-    /// The cookie of a flow that is added.
-    type Change = Option<u64>;
+    type Change = Sent;
     type Query = Query;
 
     fn advance(&mut self, now: Duration, out: &mut Requests<'_, Self>) {
@@ -385,7 +539,7 @@ impl Tracker for Pipeline {
             _ if self.usage == PipelineUse::Remove => {
                 if self.keeps_rules && self.has_found_rules != Some(false) {
                     self.look_for_rules(now, out);
-                } else if out.send(None, &removal(self.version)) {
+                } else if out.send(Sent::Other, &removal(self.version)) {
                     *self = Self { state: State::Removed, ..Self::new(self.version) };
                 }
             }
@@ -397,6 +551,9 @@ impl Tracker for Pipeline {
                 let pause = pause(self.failures.saturating_sub(LOSSES_AT_ONCE));
                 self.state = State::Unknown(now + pause);
                 self.advance(now, out);
+            }
+            State::Idle if self.bundle.as_ref().is_some_and(|it| it.may_have_expired(now)) => {
+                self.read(out)
             }
             State::Idle if !self.queue.is_empty() => self.send_batch(now, out),
             State::Idle if self.is_idle(now) => {}
@@ -416,22 +573,30 @@ impl Tracker for Pipeline {
         }
     }
 
-    fn confirm(&mut self, _batch: &[Option<u64>], _now: Duration) {
+    fn confirm(&mut self, batch: &[Sent], _now: Duration) {
+        if let Some(bundle) = self.bundle.take_if(|_| batch.contains(&Sent::Commit)) {
+            self.installed.extend(bundle.added.into_iter().map(|cookie| (cookie, AS_WANTED)));
+        }
         if self.state == State::Sending {
             self.state = State::Idle;
         }
     }
 
-    fn time_out(&mut self, _batch: &[Option<u64>], now: Duration) {
+    fn time_out(&mut self, _batch: &[Sent], now: Duration) {
         self.state = State::Unknown(now);
     }
 
-    fn refuse(&mut self, cookie: Option<u64>, error: &ErrorMessage, now: Duration) {
-        match cookie {
+    fn refuse(&mut self, sent: Sent, error: &ErrorMessage, now: Duration) {
+        match sent {
             _ if error.code == ErrorCode::BAD_REQUEST_IS_SLAVE => self.is_in_doubt = true,
-            Some(cookie) => self.reject(cookie, error.code, now),
+            Sent::Flow(cookie) => self.reject(cookie, error.code, now),
+            Sent::Bundled | Sent::Commit => {
+                let undone = self.bundle.take_if(|_| sent == Sent::Commit).unwrap_or_default();
+                self.installed.extend(undone.deleted.into_iter().map(|cookie| (cookie, AS_WANTED)));
+                self.reject(Stage::Rules.cookie(0), error.code, now);
+            }
             // A meter that exists is as good as a new one.
-            None => {}
+            Sent::Other => {}
         }
     }
 
@@ -490,6 +655,31 @@ impl Tracker for Pipeline {
             Query::Flows(_) => self.state = State::Unknown(now + READ_AGAIN_AFTER),
         }
     }
+}
+
+impl Edit {
+    fn message(&self) -> Message {
+        Message::FlowMod(match self {
+            Self::Add(section, index) => section[*index].clone(),
+            Self::Delete(cookie) => FlowMod::delete().with_cookie_filter(*cookie, u64::MAX),
+            Self::Vacate(table) => {
+                FlowMod::delete().with_table(*table).with_cookie_filter(cookie::FLOW, cookie::MASK)
+            }
+        })
+    }
+}
+
+/// Returns the sections that are not the same allocation as the one at their place in `others`.
+fn differing<'a>(sections: &'a [Section], others: &[Section]) -> impl Iterator<Item = &'a Section> {
+    let all = sections.iter().enumerate().take_while(move |_| !std::ptr::eq(sections, others));
+    all.filter(|(place, section)| {
+        others.get(*place).is_none_or(|other| !Arc::ptr_eq(other, section))
+    })
+    .map(|(_, section)| section)
+}
+
+fn is_of_rules(cookie: u64) -> bool {
+    matches!(Stage::of(cookie), Some(Stage::Track | Stage::Select | Stage::Rules))
 }
 
 fn ours() -> FlowStatsRequest {

@@ -40,6 +40,11 @@ impl Switch {
     ) -> Result<Message, ErrorCode> {
         self.refuse_slave(from)?;
         let kind = match control.kind {
+            BundleControlType::OpenRequest
+                if !self.take_bundle(from, control.bundle_id).is_empty() =>
+            {
+                return Err(ErrorCode::BUNDLE_ID);
+            }
             BundleControlType::OpenRequest => BundleControlType::OpenReply,
             BundleControlType::CloseRequest => BundleControlType::CloseReply,
             BundleControlType::DiscardRequest => {

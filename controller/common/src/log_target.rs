@@ -35,6 +35,7 @@ pub const REFUSED: &str = "controller::entrance::door::refused";
 pub const RELEASES: &str = "controller::cluster::releases";
 pub const RELOAD: &str = "controller::node::reload";
 pub const RESTORED: &str = "controller::audit::restored";
+pub const RULES: &str = "controller::rules";
 pub const SECURITY: &str = "controller::entrance::security";
 pub const SERVICE: &str = "controller::node::service";
 pub const SESSION: &str = "controller::session::task";

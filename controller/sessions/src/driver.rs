@@ -16,6 +16,7 @@ use crate::setup::{Builder, Inputs};
 use crate::switch_io::SwitchIo;
 use crate::timers;
 use baton_common::clock::unix_ms;
+use baton_common::log_target;
 use baton_common::registry::{Ceiling, HostEvent, SharedState};
 use migration::NodeId;
 use migration::delivery::Delivery;
@@ -133,16 +134,21 @@ impl Io for Driver<'_> {
 
     fn declared(&mut self) -> Arc<Target> {
         let dpid = self.state.dpid;
-        let (declared, withdrawn, policy, entries, level, restored_at_ms) = self.read(|state| {
-            (
-                state.declared().get(&dpid).cloned(),
-                state.withdrawn(dpid),
-                Arc::clone(state.policy()),
-                Arc::clone(state.entries()),
-                state.level(),
-                state.lineage().restored_at_ms.max(self.io.node.restored_at_ms),
-            )
-        });
+        let (declared, withdrawn, policy, entries, level, restored_at_ms, token) =
+            self.read(|state| {
+                (
+                    state.declared().get(&dpid).cloned(),
+                    state.withdrawn(dpid),
+                    Arc::clone(state.policy()),
+                    Arc::clone(state.entries()),
+                    state.level(),
+                    state.lineage().restored_at_ms.max(self.io.node.restored_at_ms),
+                    state.switches().get(&dpid).map(|switch| switch.token),
+                )
+            });
+        if let Some(last) = self.state.target.while_preparing(&policy, dpid, token, &self.io.node) {
+            return last;
+        }
         let (shared, config) = (&self.state.shared, &self.io.node.config);
         let port_names = Arc::clone(&shared.port_names.lock());
         let now = Now { uptime: self.io.node.clock.elapsed(), unix_ms: unix_ms() };
@@ -287,6 +293,9 @@ impl Io for Driver<'_> {
             AppEvent::HostSeen(seen) => hosts.notify(HostEvent::Seen(self.state.dpid, seen)),
             AppEvent::HostsSilent(stations) => {
                 hosts.notify(HostEvent::Left(self.state.dpid, stations));
+            }
+            AppEvent::Denied(number, rule, packet) => {
+                tracing::info!(target: log_target::RULES, dpid = %self.state.dpid, number, rule, packet, "denied")
             }
             AppEvent::Thefts(flaps) => self.report_mac_flaps(&flaps),
             AppEvent::Loops(loops) => self.report_loops(&loops),

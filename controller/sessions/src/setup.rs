@@ -1,13 +1,18 @@
 //! Completes a switch's declared objects with its setup, and with the flows of its rules if it cannot run the pipeline.
 
 use crate::declared::unless_unchanged;
+use crate::dependencies::Dependencies;
+use consensus::Tasks;
+use migration::Token;
 use migration::ownership::Level;
 use network::Policy;
 use network::declared::{Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows};
 use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
+use platform::spawn_blocking;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Mutex;
 
 /// The target that a session has built last.
 #[derive(Debug, Default)]
@@ -15,7 +20,16 @@ pub(crate) struct Builder {
     /// The declared objects that it was built from.
     declared: Arc<Target>,
     target: Arc<Target>,
+    /// The switch's token at that time.
+    token: Option<Token>,
+    /// The revision of the policy that another thread prepares.
+    preparing: Option<u64>,
 }
+
+/// Rules that a session parses by itself.
+const FEW_RULES: usize = 100;
+/// Most switches share their list, so one thread at a time is enough.
+static PREPARING: Mutex<()> = Mutex::const_new(());
 
 /// What a setup depends on, besides the declared objects.
 pub(crate) struct Inputs {
@@ -34,6 +48,32 @@ pub(crate) struct Inputs {
 }
 
 impl Builder {
+    /// Returns the last target while another thread parses a long list of rules, so that the session goes on serving.
+    ///
+    /// A new token ends that wait: the former owner may have installed the list already.
+    pub(crate) fn while_preparing(
+        &mut self,
+        policy: &Arc<Policy>,
+        dpid: Dpid,
+        token: Option<Token>,
+        node: &Dependencies,
+    ) -> Option<Arc<Target>> {
+        let is_same_term = std::mem::replace(&mut self.token, token) == token && token.is_some();
+        let is_known = policy.revision == self.target.setup.policy.revision;
+        if !is_same_term || is_known || policy.unprepared(dpid) <= FEW_RULES {
+            return None;
+        }
+        if self.preparing.replace(policy.revision) != Some(policy.revision) {
+            let (policy, registry) = (Arc::clone(policy), Arc::clone(&node.registry));
+            node.log.spawn("parsing of rules", async move {
+                let _turn = PREPARING.lock().await;
+                Tasks::join(spawn_blocking(move || policy.prepare(dpid))).await;
+                registry.nudge(dpid);
+            });
+        }
+        Some(Arc::clone(&self.target))
+    }
+
     /// Returns all that the switch should have. It is the last target, unless something has changed.
     pub(crate) fn build(&mut self, declared: Arc<Target>, inputs: Inputs) -> Arc<Target> {
         let Inputs {

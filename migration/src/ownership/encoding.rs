@@ -106,6 +106,7 @@ const ABSENT: u32 = 40;
 const LINEAGE: u32 = 41;
 const BLOCKED_NAMES: u32 = 42;
 const OUTAGES: u32 = 43;
+const NUMBERINGS: u32 = 44;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -138,6 +139,7 @@ impl Later {
         put(&mut sections, LEDGERS, &self.ledgers)?;
         put(&mut sections, ENTRIES, &self.entries)?;
         put(&mut sections, INTERFACES, &self.policy.interfaces)?;
+        put(&mut sections, NUMBERINGS, &self.policy.numberings())?;
         Ok(sections)
     }
 
@@ -162,10 +164,13 @@ impl Later {
             blocked_names: take(&mut sections, BLOCKED_NAMES)?,
             reliefs: take(&mut sections, RELIEFS)?,
             timing: take(&mut sections, TIMING)?,
-            policy: Arc::new(network::Policy {
-                interfaces: take(&mut sections, INTERFACES)?,
-                ..take(&mut sections, POLICY)?
-            }),
+            policy: Arc::new(
+                network::Policy {
+                    interfaces: take(&mut sections, INTERFACES)?,
+                    ..take(&mut sections, POLICY)?
+                }
+                .with_numberings(take(&mut sections, NUMBERINGS)?),
+            ),
             entries: take(&mut sections, ENTRIES)?,
             uploads: take(&mut sections, UPLOADS)?,
             switching: take(&mut sections, SWITCHING)?,
@@ -309,6 +314,7 @@ mod tests {
             .with::<network::entries::Entries>("entries")
             .with::<super::super::EntriesChange>("entries-change")
             .with::<network::Interfaces>("interfaces")
+            .with::<network::Numberings>("numberings")
             .with::<balance::Constraints>("constraints")
             .with::<super::super::Group>("group");
         formats.check(&folder, Level::NEWEST.0);

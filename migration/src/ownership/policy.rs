@@ -43,6 +43,9 @@ impl Op {
     ) -> Vec<Self> {
         let finish = |last| Self::SetPolicy { last, expects, summary, reason };
         match &change.interfaces {
+            Some(interfaces) if !change.numberings.is_empty() => {
+                Self::in_pieces(&(change, interfaces, &change.numberings), upload, finish)
+            }
             Some(interfaces) => Self::in_pieces(&(change, interfaces), upload, finish),
             None => Self::in_pieces(change, upload, finish),
         }
@@ -90,9 +93,15 @@ impl Entry<'_> {
         let bytes = self.joined(last)?;
         let (change, rest) = postcard::take_from_bytes(&bytes).map_err(|_| Refusal::UploadLost)?;
         // Older nodes ignore the rest.
-        let interfaces =
-            postcard::from_bytes(rest).ok().filter(|_| self.state.level() >= Level::FOURTH);
-        let change = PolicyChange { interfaces, ..change };
+        let (interfaces, rest) = postcard::take_from_bytes(rest)
+            .ok()
+            .filter(|_| self.state.level() >= Level::FOURTH)
+            .unzip();
+        let numberings = rest
+            .filter(|_| self.state.level() >= Level::FIFTH)
+            .and_then(|rest| postcard::from_bytes(rest).ok());
+        let change =
+            PolicyChange { interfaces, numberings: numberings.unwrap_or_default(), ..change };
         let later = &mut self.state.later;
         if later.policy.revision != expects {
             return Err(Refusal::PolicyChanged { now: later.policy.revision, asked: expects });

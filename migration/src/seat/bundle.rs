@@ -48,7 +48,8 @@ impl Bundles {
         }
         let xid = send(&Message::BundleControl(commit));
         self.committed.push_back((xid, std::mem::take(&mut self.open)));
-        self.id = self.id.wrapping_add(1);
+        // The reconciler's bundle has the last number.
+        self.id = (self.id + 1) % u32::MAX;
     }
 
     /// Returns whether `xid` is a command of a bundle whose commit has no answer yet.

@@ -87,6 +87,7 @@ use crate::packet::frames::USUAL_MTU;
 use crate::packet::ip::Datagram;
 use crate::packet::resolution::ArpMessage;
 use crate::pipeline::Stage;
+use crate::pipeline::tallies::LOGS_PER_SECOND;
 use crate::stats::{DropReason, Stats};
 use crate::{
     App, AppEvent, Choice, Context, Egress, GATEWAY_MAC, ImportError, Loop, Out, PortEntry, Route,
@@ -138,6 +139,8 @@ pub struct Forwarding {
     /// When a topology change last flushed addresses, and how often the flush was repeated.
     flush: Option<(Duration, usize)>,
     floods: TokenBucket,
+    /// Limits the log of denied packets at a switch without meters.
+    denials: TokenBucket,
     /// Floods beyond that limit for the packet-ins that were last held back.
     spare_floods: usize,
     /// Ports that are blocked for a loop, as last reported.
@@ -182,6 +185,7 @@ impl Forwarding {
             answered: Some(Answered::new(seed)),
             flush: None,
             floods: TokenBucket::new(FLOODS_PER_SECOND, FLOOD_BURST),
+            denials: TokenBucket::new(LOGS_PER_SECOND, LOGS_PER_SECOND),
             spare_floods: 0,
             loops: Vec::new(),
             stats: Stats::default(),
@@ -502,6 +506,7 @@ impl Forwarding {
             return self.discovered(cx, found, out);
         }
         if header.is_link_local() {
+            self.log_if_denied(cx, packet, out);
             return Err(DropReason::Reserved);
         }
         if header.ethertype == EXPERIMENTAL {

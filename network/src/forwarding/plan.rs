@@ -10,6 +10,7 @@ use super::sections::Sections;
 use super::spares::Spares;
 use super::view::View;
 use crate::declared::Setup;
+use crate::discovery::topology::Losses;
 use crate::hosts::table::{Host, RENEW_EVERY_S};
 use crate::pipeline::found::Found;
 use crate::pipeline::hosts::{Local, Needs};
@@ -17,11 +18,11 @@ use crate::pipeline::ports::Role;
 use crate::pipeline::registers::is_checked;
 use crate::pipeline::services::Switch;
 use crate::pipeline::tracking::{self, Around};
-use crate::pipeline::{Layout, METERS, Stage, floods, hosts, ports, routes, rules};
+use crate::pipeline::{Layout, METERS, Stage, Tallies, floods, hosts, ports, routes, rules};
 use crate::policy::rules::digest;
 use crate::{AppEvent, Context, Out, PortEntry, Station};
 use openflow::{
-    Dpid, ErrorCode, FlowStats, Match, Message, MeterMod, PacketIn, PortNo, SwitchConfig,
+    Dpid, ErrorCode, FlowStats, Match, Message, MeterMod, PacketIn, PortNo, SwitchConfig, TableId,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -50,6 +51,11 @@ pub(super) struct Pipeline {
     has_flushed: bool,
     reported: Option<(Stage, ErrorCode)>,
     sections: Sections,
+    /// The layout of the last plan, and the tables in which the switch has reported each stage since.
+    layout: Option<Layout>,
+    tables: BTreeSet<(Stage, TableId)>,
+    /// The losses of links that its paths avoid, if it has paths.
+    avoided: Option<Losses>,
     /// A digest of the setup without the entries of services, and what follows from the setup.
     base: u64,
     needs: Needs,
@@ -113,6 +119,8 @@ impl Pipeline {
         if !self.has_adopted {
             flows.iter().for_each(|flow| self.found.learn(flow));
         }
+        self.tables
+            .extend(flows.iter().filter_map(|flow| Some((Stage::of(flow.cookie)?, flow.table_id))));
         (self.is_done, self.has_meters) = (installed.is_done(), installed.has_meters());
         self.confirmed.take_if(|_| installed.is_in_doubt());
     }
@@ -179,6 +187,7 @@ impl Forwarding {
             let list = setup.policy.rules_of(cx.dpid);
             pipeline.rates =
                 list.map(|it| rules::rates(it).into_values().collect()).unwrap_or_default();
+            pipeline.rates.extend(Tallies::of(&setup.policy, cx.dpid).and_then(|it| it.meter()));
         }
         pipeline.needs =
             Needs { places: setup.tracks(cx.dpid), senders: setup.entries.hops().next().is_some() };
@@ -203,7 +212,9 @@ impl Forwarding {
         installed: &mut tables::Pipeline,
         out: &mut dyn Out,
     ) {
-        self.pipeline.is_due = !installed.is_idle(self.now) || self.now < self.pipeline.not_before;
+        self.pipeline.is_due = self.repair_paths(cx, installed)
+            || !installed.is_idle(self.now)
+            || self.now < self.pipeline.not_before;
         if self.pipeline.is_due {
             return;
         }
@@ -223,8 +234,26 @@ impl Forwarding {
         pipeline.sections = all;
         pipeline.not_before = self.now + PAUSE_PER_FLOW * compiled.saturating_sub(FEW_FLOWS) as u32;
         pipeline.planned = Some(cx.setup.revision);
+        pipeline.avoided = pipeline.is_switched.then(|| cx.topology.losses());
+        if pipeline.takes_other_tables(cx) && cx.setup.has_fifth_level {
+            installed.expect_move();
+        }
         installed.install(sections, &METERS);
         self.confirm_plan(cx, installed, out);
+    }
+
+    /// Replaces the paths after the loss of a link, without a wait for other flows; returns whether any has changed.
+    fn repair_paths(&mut self, cx: &Context<'_>, installed: &mut tables::Pipeline) -> bool {
+        let (pipeline, losses) = (&mut self.pipeline, cx.topology.losses());
+        let is_due =
+            pipeline.avoided.is_some_and(|avoided| avoided != losses) && installed.takes_repairs();
+        let Some(at) = pipeline.layout.filter(|_| is_due) else { return false };
+        pipeline.avoided = Some(losses);
+        pipeline.sections.repair_paths(
+            (at, cx.topology.digest()),
+            hosts::paths(at, cx.dpid, self.paths.routes()),
+            installed,
+        )
     }
 
     /// Reports whether the switch forwards by itself, once that is certain.
@@ -347,6 +376,7 @@ impl Forwarding {
             )
         });
         all.add(base, || rules::compile(at, setup, dpid));
+        installed.set_rules(all.rules(base, at, cx));
         installed.set_rates(pipeline.rates.clone());
         if !pipeline.is_switched {
             return;
@@ -379,9 +409,7 @@ impl Forwarding {
             });
             hosts::compile(at, local, &pipeline.remote, needs)
         });
-        all.add((at, links), || {
-            hosts::paths(at, dpid, routes.reached().map(|to| (to, routes.to(to))))
-        });
+        all.add_paths((at, links), || hosts::paths(at, dpid, routes));
         all.add((base, of_routes.and(hosts_revision)), || {
             of_routes.map(|it| routes::compile(at, &setup.policy, it)).unwrap_or_default()
         });
@@ -432,6 +460,13 @@ impl Forwarding {
 }
 
 impl Pipeline {
+    /// Adopts the layout of a new plan; returns whether the switch has some stage in another table.
+    fn takes_other_tables(&mut self, cx: &Context<'_>) -> bool {
+        let (at, reported) = (self.layout(cx), std::mem::take(&mut self.tables));
+        self.layout.replace(at).is_some_and(|last| last.tables != at.tables)
+            || reported.into_iter().any(|(stage, table)| !at.tables.has(stage, table))
+    }
+
     fn judge_fragments(&mut self, judges: bool, out: &mut dyn Out) {
         if std::mem::replace(&mut self.judges_fragments, judges) != judges {
             let flags = if judges { FRAGMENTS_SHOW_PORTS } else { 0 };

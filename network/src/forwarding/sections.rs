@@ -1,6 +1,9 @@
 //! Keeps the compiled sections of a pipeline until their inputs change, and has those of the services.
 
+use crate::Context;
 use crate::Routing;
+use crate::pipeline::Layout;
+use crate::pipeline::numbered::RuleSections;
 use crate::pipeline::services::{self, Switch, addresses, chains, groups, moves};
 use crate::policy::rules::digest;
 use std::hash::Hash;
@@ -16,6 +19,10 @@ pub(super) struct Sections {
     compiled: usize,
     /// The inputs of all addresses.
     addresses: u64,
+    /// The numbered rules, and their inputs.
+    rules: (u64, RuleSections),
+    /// The place of the paths.
+    paths: usize,
 }
 
 /// Sections that addresses are spread over, so that a change compiles few of them.
@@ -33,6 +40,31 @@ impl Sections {
             self.compiled += section.1.len();
         }
         self.next += 1;
+    }
+
+    /// Adds the section that [`Self::repair_paths`] replaces.
+    pub(super) fn add_paths(&mut self, inputs: impl Hash, compile: impl FnOnce() -> Section) {
+        self.paths = self.next;
+        self.add(inputs, compile);
+    }
+
+    /// Replaces the paths of the last plan, here and at the switch; returns whether that changes a flow.
+    pub(super) fn repair_paths(
+        &mut self,
+        inputs: impl Hash,
+        paths: Section,
+        installed: &mut tables::Pipeline,
+    ) -> bool {
+        self.all[self.paths] = (digest(&inputs), Arc::clone(&paths));
+        installed.repair(self.paths, paths)
+    }
+
+    /// Returns the sections of a numbered list. `setup` is a digest of the layout and the policy.
+    pub(super) fn rules(&mut self, setup: u64, at: Layout, cx: &Context<'_>) -> Arc<[Section]> {
+        if std::mem::replace(&mut self.rules.0, setup) != setup {
+            self.rules.1.compile(at, cx.setup, cx.dpid);
+        }
+        self.rules.1.all()
     }
 
     /// Adds the sections of the services. `setup` and `ports` are digests of the policy, and of the ports and links.

@@ -12,9 +12,10 @@ use crate::hosts::table::Learnt;
 use crate::packet::ethernet::Header;
 use crate::packet::frames::as_it_came;
 use crate::packet::resolution::ArpMessage;
-use crate::pipeline::Stage;
+use crate::pipeline::{Stage, Tallies};
+use crate::policy::rules::frame::headers_of;
 use crate::{AppEvent, Context, DropReason, Egress, GATEWAY_MAC, Out};
-use openflow::{PacketIn, PortNo};
+use openflow::{PacketIn, PortNo, key, ofctl};
 
 impl Forwarding {
     /// Handles a frame without installing a flow for it. The switch has forwarded it already if it `is_copy`.
@@ -84,11 +85,39 @@ impl Forwarding {
         packet: &PacketIn,
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
+        self.log_if_denied(cx, packet, out);
         let is_chained = (packet.in_port(), Stage::of(packet.cookie), header.dst)
             == (Some(PortNo::CONTROLLER), Some(Stage::Route), GATEWAY_MAC);
         is_chained
             .then(|| self.route_at_gateway(cx, header, &packet.data, out))
             .ok_or(DropReason::NoPort)
+    }
+
+    /// Reports a packet-in if it is the copy that a rule sends for the log.
+    #[cold]
+    pub(super) fn log_if_denied(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
+        let denial = || {
+            let index = Tallies::of(&cx.setup.policy, cx.dpid)?.named_in(&packet.fields)?;
+            let rule = cx.setup.policy.list_of(cx.dpid)?.list.rules.get(index)?;
+            let headers =
+                headers_of(&packet.data)?.without(&[key::ETH_DST.id(), key::VLAN_VID.id()]);
+            let headers = packet
+                .in_port()
+                .filter(|port| port.0 > 0)
+                .into_iter()
+                .fold(headers, |all, port| all.with(key::IN_PORT, port));
+            Some(AppEvent::Denied(
+                index + 1,
+                rule.to_string(),
+                ofctl::fields(&headers.to_match()).to_string(),
+            ))
+        };
+        if Stage::of(packet.cookie) == Some(Stage::Track)
+            && self.denials.spend(self.now)
+            && let Some(denial) = denial()
+        {
+            out.tell(denial);
+        }
     }
 
     /// Returns the fragments of a datagram that the switch may have reassembled.

@@ -8,7 +8,7 @@ use crate::packet::ethernet::{EXPERIMENTAL, IPV6, LLDP};
 use crate::policy::cube::Cube;
 use crate::policy::rules::parse::in_vlan;
 use crate::policy::rules::selector::{Variant, control_packets};
-use crate::policy::rules::{MAX_RULE_FLOWS, ParsedList, ParsedRule};
+use crate::policy::rules::{MAX_RULE_FLOWS, ParsedList, ParsedRule, Rule};
 use crate::{EVERY_SWITCH, Policy, Vlans};
 use openflow::{Action, Dpid, FlowMod, Instruction, PortNo, TableId, Version, key};
 use std::collections::BTreeMap;
@@ -138,6 +138,11 @@ impl Switch<'_> {
         let variants = || list.rules.iter().flat_map(|rule| &rule.selector.variants);
         if variants().map(Variant::count).fold(0, usize::saturating_add) > MAX_RULE_FLOWS
             || list.rules.iter().any(|rule| !rule.effects.is_empty())
+            || self
+                .setup
+                .policy
+                .list_of(self.dpid)
+                .is_some_and(|it| it.list.rules.iter().any(Rule::logs))
         {
             return Err(Lacks::Tables);
         }

@@ -6,6 +6,7 @@
 use super::ports::HIGHEST_RANDOM_WEIGHT;
 use super::registers::{ARGUMENT, Flag, set_flag, set_port};
 use super::{Flows, Inner, Layout, Section, Stage, nicira, short};
+use crate::discovery::topology::Routes;
 use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
 use crate::{GATEWAY_MAC, Station};
@@ -39,6 +40,8 @@ pub(super) const HOST: u16 = 100;
 pub(super) const NEEDS_CONTROLLER_S: u16 = 3;
 /// `NX_HASH_FIELDS_ETH_SRC`.
 const BY_SENDER: u16 = 0;
+/// `NX_HASH_FIELDS_SYMMETRIC_L4`: Ethernet and IP addresses, and the ports of TCP. Those of UDP would part the fragments of a datagram.
+const BY_CONVERSATION: u16 = 1;
 
 pub(crate) fn compile(
     at: Layout,
@@ -111,20 +114,16 @@ pub(super) fn locate(
 }
 
 /// Returns the next hops from `dpid` to each other switch. Among several, the switch leaves out those that are down by itself.
-pub(crate) fn paths<'a>(
-    at: Layout,
-    dpid: Dpid,
-    routes: impl Iterator<Item = (Dpid, &'a [PortNo])>,
-) -> Section {
+pub(crate) fn paths(at: Layout, dpid: Dpid, routes: &Routes) -> Section {
     let mut flows = Flows::default();
-    for (to, ports) in routes {
+    let fields = if at.has_fifth_level { BY_CONVERSATION } else { BY_SENDER };
+    for (to, ports) in routes.reached().map(|to| (to, routes.to(to))) {
         let choose = match ports {
             [port] => set_port(*port),
             _ => {
                 let (members, basis) =
                     (ports.iter().copied().map(short).collect(), digest(&(dpid, to)) as u16);
-                let bundle =
-                    Bundle { algorithm: HIGHEST_RANDOM_WEIGHT, fields: BY_SENDER, basis, members };
+                let bundle = Bundle { algorithm: HIGHEST_RANDOM_WEIGHT, fields, basis, members };
                 nicira(NiciraAction::BundleLoad { bundle, target: Subfield::all(ARGUMENT) })
             }
         };

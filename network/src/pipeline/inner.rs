@@ -15,11 +15,11 @@ pub(crate) enum Inner {
     Receiver,
     /// Judges a reply by the first packet of its connection.
     Replies,
-    /// Relays a denied packet that may be a reply.
+    /// Relays a denied packet that may be a reply. It also has the routines of numbered lists.
     Doubt,
     /// Takes back what `Sender` and `Receiver` have done.
     Unmask,
-    /// Mirrors, and limits the rate.
+    /// Mirrors, limits the rate, counts and logs.
     Treat,
     /// Finds a frame's VLAN for the services, and whether a host has sent it.
     Admit,
@@ -67,9 +67,7 @@ impl Table {
     pub(super) fn stage(self) -> Stage {
         match self {
             Self::Stage(stage) => stage,
-            Self::Inner(step) if step <= Inner::Treat => Stage::Track,
-            Self::Inner(step) if step <= Inner::Readdress => Stage::Route,
-            Self::Inner(_) => Stage::Path,
+            Self::Inner(step) => stage_of_step(step as u8),
         }
     }
 
@@ -79,6 +77,15 @@ impl Table {
             self,
             Self::Stage(Stage::Entry | Stage::Rules) | Self::Inner(Inner::Replies | Inner::Doubt)
         )
+    }
+}
+
+/// Returns the stage that the cookies of the inner table with this number name.
+pub(super) fn stage_of_step(step: u8) -> Stage {
+    match step {
+        _ if step <= Inner::Treat as u8 => Stage::Track,
+        _ if step <= Inner::Readdress as u8 => Stage::Route,
+        _ => Stage::Path,
     }
 }
 

@@ -14,7 +14,7 @@
 //! Rules come before users' flows, unless those have a priority of 60,000 or more. A frame is unchanged until it leaves, so users' flows
 //! and the controller see it as it came; its VLAN is in a register. `Copy` and `Tag` are called just before a frame leaves.
 //!
-//! The stages take the highest 15 tables in a row that no declared flow uses, and their inner steps 24 more. A flow's cookie is a digest of all of it, so the
+//! A stage leaves its table to a declared flow (`placement`). A flow's cookie is a digest of all of it, so the
 //! reconciler compares cookies only.
 //!
 //! Other switches get their rules as flows of table 0 ([`flat`]).
@@ -24,20 +24,26 @@ pub(crate) mod floods;
 pub(crate) mod found;
 pub(crate) mod hosts;
 mod inner;
+pub(crate) mod numbered;
+mod placement;
 pub(crate) mod ports;
 pub(crate) mod registers;
 pub(crate) mod replies;
 pub(crate) mod routes;
 pub(crate) mod rules;
 pub(crate) mod services;
+pub(crate) mod tallies;
 pub(crate) mod tracking;
 
 use inner::{Inner, Table};
+use placement::Placement;
 use registers::Flag;
 pub use registers::RELEASE;
 pub use rules::rule_at;
 pub use services::name_of;
 pub use tables::{Stage, removal};
+#[doc(hidden)]
+pub use tallies::Tallies;
 
 use crate::declared::Setup;
 use crate::packet::ethernet::{IPV4, IPV6};
@@ -52,10 +58,7 @@ use tables::{Section, standard};
 /// Where the pipeline is at one switch.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub(crate) struct Layout {
-    /// The table of [`Stage::Vlan`].
-    first: u8,
-    /// The table of the first [`Inner`].
-    steps: u8,
+    pub(crate) tables: Placement,
     /// Whether a declared flow says `continue`.
     continues: bool,
     /// The table in which forwarding begins.
@@ -86,20 +89,8 @@ const PRIORITY_SHIFT: u16 = 7_123;
 
 impl Layout {
     pub(crate) fn new(setup: &Setup, has_meters: bool) -> Self {
-        let free = |usual: layout::Span<u8>, used: std::ops::Range<u8>| {
-            let is_taken = |table| {
-                table == setup.table.0
-                    || setup.flows.tables.contains(&TableId(table))
-                    || used.contains(&table)
-            };
-            let is_free = |first: &u8| !(*first..=first + (usual.last - usual.first)).any(is_taken);
-            let first = (1..=usual.first).rfind(is_free).unwrap_or(usual.first);
-            first..first + (usual.last - usual.first) + 1
-        };
-        let stages = free(layout::tables::PIPELINE, 0..0);
         Self {
-            first: stages.start,
-            steps: free(layout::tables::STEPS, stages).start,
+            tables: Placement::of(setup),
             continues: setup.flows.continues,
             own: setup.table,
             has_meters,
@@ -136,11 +127,7 @@ impl Layout {
     }
 
     fn table(self, table: impl Into<Table>) -> TableId {
-        TableId(match table.into() {
-            Table::Stage(Stage::Entry) => 0,
-            Table::Stage(stage) => self.first + (stage as u8 - 1),
-            Table::Inner(step) => self.steps + step as u8,
-        })
+        self.tables.table(table.into())
     }
 
     /// Returns the action that runs a stage, and then returns.

@@ -155,11 +155,19 @@ pub(super) fn copy_bits(source: FieldOffset, target: FieldOffset, bits: u16) -> 
     nicira(NiciraAction::RegMove(RegMove { bits, source, target }))
 }
 
-/// Returns `reg15` in a match that a switch has sent. From OpenFlow 1.5 on, it is the low half of `xreg7`.
-fn state_in(fields: &Match) -> u32 {
-    let ids = [STATE.id(), nxm::XREG7.id()];
+/// Returns an odd register in a match that a switch has sent. From OpenFlow 1.5 on, it is the low half of `wide`.
+fn register_in(fields: &Match, register: Key<u32>, wide: Key<u64>) -> u32 {
+    let ids = [register.id(), wide.id()];
     let field = fields.fields().iter().find(|field| ids.contains(&field.id()));
     field.and_then(|field| field.value().last_chunk()).map_or(0, |low| u32::from_be_bytes(*low))
+}
+
+fn state_in(fields: &Match) -> u32 {
+    register_in(fields, STATE, nxm::XREG7)
+}
+
+pub(super) fn argument_in(fields: &Match) -> u32 {
+    register_in(fields, ARGUMENT, nxm::XREG6)
 }
 
 pub(super) fn vlan_in(fields: &Match) -> u16 {

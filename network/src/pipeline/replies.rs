@@ -11,6 +11,7 @@ use super::registers::{STATE, copy, copy_bits, from_bit, load};
 use super::tracking::{track, tracked};
 use crate::packet::ethernet::{IPV4, IPV6};
 use crate::policy::cube::Cube;
+use crate::policy::rules::numbered::SETS;
 use crate::policy::rules::selector::{SIDES, Variant};
 use openflow::nicira::{CtFlags, Subfield};
 use openflow::{Action, Dpid, FieldId, MacAddr, PortNo, key, nxm};
@@ -44,11 +45,11 @@ pub(crate) const TUPLE: [[FieldId; 2]; 12] = [
     [key::SCTP_DST.id(), nxm::CT_TP_DST.id()],
 ];
 
-/// Returns the action that records a packet's connection.
+/// Returns the action that records a packet's connection, with the helper for the protocol of the port `alg`, if that is not 0.
 ///
 /// Open vSwitch in user space keeps each fragment that it tracks until it has the others, and gives out those that stay alone with some
 /// other packet. So it gets a copy, with a receiver that no bridge forwards to.
-pub(super) fn commit(dpid: Dpid, mark: u32) -> Action {
+pub(super) fn commit(dpid: Dpid, mark: u32, alg: u16) -> Action {
     let label = |source, offset, bits| copy_bits(source, from_bit(nxm::CT_LABEL, offset), bits);
     let record = vec![
         Action::set_field(nxm::CT_MARK, mark),
@@ -61,7 +62,7 @@ pub(super) fn commit(dpid: Dpid, mark: u32) -> Action {
     clone([
         copy(nxm::ETH_DST, key::METADATA, 48),
         Action::set_field(key::ETH_DST, NOBODY),
-        track(CtFlags::COMMIT, None, record),
+        track(CtFlags::COMMIT, None, alg, record),
     ])
 }
 
@@ -77,7 +78,8 @@ pub(super) fn from_port(dpid: Dpid, port: PortNo) -> Cube {
 
 /// Returns whether a connection tells all that a variant asks of its request.
 pub(super) fn is_known(variant: &Variant) -> bool {
-    let known = [&TUPLE.map(|it| it[0])[..], &LABELLED.map(|it| it.0)].concat();
+    let known =
+        [&TUPLE.map(|it| it[0])[..], &LABELLED.map(|it| it.0), &SETS.map(|it| it.id())].concat();
     variant.conditions().all(|it| it.clone().without(&known) == Cube::any())
 }
 
@@ -94,7 +96,7 @@ pub(super) fn of_connections(requests: &Cube) -> Cube {
     LABELLED.into_iter().fold(
         tuple_of(requests)
             .swapped(&TUPLE)
-            .and(&requests.clone().only(&[nxm::IP_FRAG.id()]))
+            .and(&requests.clone().only(&[nxm::IP_FRAG.id(), SETS[0].id(), SETS[1].id()]))
             .and(&tracked(0)),
         label,
     )

@@ -1,7 +1,8 @@
 //! The stages of access rules.
 //!
 //! **A list is replaced at once.** Its flows match a number that stands for the list, and the one flow of `Select` sets that number. The
-//! new flows are installed beside the old ones, then `Select` changes, then the old ones go.
+//! new flows are installed beside the old ones, then `Select` changes, then the old ones go. A [numbered](super::numbered) list keeps its number
+//! through small edits, which the switch takes as one bundle.
 //!
 //! **Fragments.** The first fragment of a datagram is judged like the whole. Later ones have no ports: they match the allows that may
 //! have passed their first, and no deny that needs ports. A receiver can do nothing with them unless the first has passed.
@@ -10,16 +11,19 @@
 //! **Connections.** Every packet in the direction of the first is judged by the rules, and a stateful rule records its
 //! connection for the [replies].
 
+use super::numbered::{self, Routine};
 use super::registers::{ARGUMENT, Flag, LIST, TREATED_BY, load, set_flag};
+use super::tallies;
 use super::tracking::{self, RELATED, REPLY, tracked};
 use super::{
-    CONTINUED, Flows, Inner, Layout, Section, Stage, Table, icmp, nicira, replies, resubmit,
+    CONTINUED, Flows, Inner, Layout, Section, Stage, Table, clone, icmp, nicira, replies, resubmit,
 };
 use crate::declared::{RULES_PRIORITY, Setup};
 use crate::packet::ethernet::{IPV4, IPV6};
 use crate::packet::ip::TCP;
 use crate::policy::cube::Cube;
 use crate::policy::rules::effects::Rate;
+use crate::policy::rules::numbered::{NumberedRule, served_by};
 use crate::policy::rules::selector::{LATER, Variant};
 use crate::policy::rules::{ParsedList, ParsedRule, Verdict, digest};
 use openflow::nicira::Subfield;
@@ -35,28 +39,34 @@ use tables::layout::registers::FLAGS;
 const FIRST: u16 = 60_000;
 const REPLIES: u16 = FIRST + 1;
 
-/// Returns the index of the rule whose flows have this priority in [`Stage::Rules`].
+/// Returns the index of the rule whose flows have this priority in [`Stage::Rules`], in a list from before cluster level 5.
 pub fn rule_at(priority: u16) -> Option<usize> {
     FIRST.checked_sub(priority).filter(|_| priority > 0).map(|below| usize::from(below / 2))
 }
 
-/// Writes the flows of one list.
-struct Compiler<'a> {
+/// Writes flows of one list.
+pub(super) struct Compiler<'a> {
     at: Layout,
     setup: &'a Setup,
-    /// The packets for which this list is in force.
-    in_force: Cube,
     dpid: Dpid,
-    is_stateful: bool,
+    /// The value of [`LIST`] while this list is in force.
+    pub(super) number: u32,
+    in_force: Cube,
+    is_numbered: bool,
+    pub(super) is_stateful: bool,
     /// Whether routed packets have the Ethernet addresses of their hosts while they are judged.
     is_masked: bool,
-    /// The priority, the mark and the packets of each part of a stateful rule.
-    tracked: Vec<(u16, u32, Cube)>,
+    pub(super) tracked: &'a [Tracked],
+    /// The rule at hand, in a numbered list.
+    numbered: Option<&'a NumberedRule>,
     conjunctions: u32,
-    flows: Flows,
+    pub(super) flows: Flows,
 }
 
-/// Returns the rules of a switch, and the flows that lead to them.
+/// The priority, the mark and the packets of a part of a stateful rule.
+pub(super) type Tracked = (u16, u32, Cube);
+
+/// Returns the flows that lead to the rules of a switch, and the rules themselves unless they are numbered.
 pub(crate) fn compile(at: Layout, setup: &Setup, dpid: Dpid) -> Section {
     let mut flows = Flows::default();
     // Release 0.2 declared this flow with the rules. It stays when they go, or forwarding would stop.
@@ -78,51 +88,23 @@ pub(crate) fn compile(at: Layout, setup: &Setup, dpid: Dpid) -> Section {
         ));
     }
     let Some(list) = setup.policy.rules_of(dpid) else { return flows.finish() };
-    let names = &*setup.port_names;
-    let bonded = |ports| setup.policy.interfaces.with_members(ports, dpid, names);
-    let ports =
-        Vec::from_iter(list.rules.iter().map(|rule| rule.selector.ports_at(names).map(bonded)));
-    let is_masked = !setup.policy.routing.gateways.is_empty() && !list.named.is_empty();
-    let number = digest(&(list.digest, &ports, at.own, is_masked)) as u32;
-    let (in_force, is_stateful) = (Cube::any().with(LIST, number), list.is_stateful());
-    let stateful =
-        list.rules.iter().zip(0..).filter(|(rule, _)| rule.verdict == Verdict::AllowStateful);
-    let tracked = stateful.flat_map(|(rule, index)| {
-        let all = rule.selector.variants.iter().flat_map(|it| parts(it, rule.verdict));
-        all.map(move |part| (FIRST - 2 * index, rule.mark, by_register(part.base)))
-    });
-    let mut compiler = Compiler {
-        at,
-        setup,
-        in_force,
-        dpid,
-        is_stateful,
-        is_masked,
-        tracked: tracked.collect(),
-        conjunctions: 0,
-        flows,
-    };
-    let rates = rates(list);
-    for (index, (rule, ports)) in list.rules.iter().zip(ports).enumerate() {
-        let priority = FIRST - 2 * index as u16;
-        let effects = compiler.add_effects(rule, priority, rates.get(&index));
-        compiler.add_rule(rule, ports.as_deref(), priority, &effects);
-        if compiler.tracked.last().is_some_and(|(last, ..)| *last <= priority) {
-            compiler.add_replies_of(rule, ports.as_deref(), priority);
-        }
+    let mut compiler = Compiler { flows, ..Compiler::new(at, setup, dpid, list) };
+    let rules = list.rules.iter().take_while(|_| !compiler.is_numbered).zip(0..);
+    let rules = Vec::from_iter(rules.map(|(rule, index)| (rule, FIRST - 2 * index)));
+    let (tracked, rates) = (tracked_parts(rules.iter().copied()), rates(list));
+    compiler.tracked = &tracked;
+    for (index, (rule, priority)) in rules.into_iter().enumerate() {
+        let concerns_replies = tracked.last().is_some_and(|(last, ..)| *last <= priority);
+        compiler.add_whole_rule(rule, priority, rates.get(&index), concerns_replies);
     }
-    if is_stateful {
+    if compiler.is_stateful {
         compiler.add_replies(list);
     }
-    let pass = compiler.pass(TableId(0));
-    let Compiler { mut flows, in_force, .. } = compiler;
-    flows.add(at.flow(Stage::Rules, 0, &in_force, pass));
-    flows.add(at.flow(
-        Stage::Select,
-        0,
-        &Cube::any(),
-        [Action::set_field(LIST, number), at.run(Stage::Rules)],
-    ));
+    compiler.add(Stage::Rules, 0, compiler.may_pass(), compiler.pass(TableId(0)));
+    let mut select = compiler.classify([Routine::Sources, Routine::Destinations]);
+    select.extend([Action::set_field(LIST, compiler.number), at.run(Stage::Rules)]);
+    let Compiler { mut flows, is_masked, .. } = compiler;
+    flows.add(at.flow(Stage::Select, 0, &Cube::any(), select));
     let unchecked = Cube::any().with_flag(Flag::Checked, false);
     let mut actions = vec![set_flag(Flag::Checked, true), at.run(Stage::Vlan), at.run(Stage::Mark)];
     actions.push(at.run(Inner::Locate));
@@ -161,7 +143,121 @@ pub(crate) fn rates(list: &ParsedList) -> BTreeMap<usize, MeterMod> {
     list.rules.iter().enumerate().filter_map(meter).collect()
 }
 
-impl Compiler<'_> {
+/// Returns the parts of the stateful ones among some rules with their priorities.
+pub(super) fn tracked_parts<'a>(
+    rules: impl Iterator<Item = (&'a ParsedRule, u16)>,
+) -> Vec<Tracked> {
+    let stateful = rules.filter(|(rule, _)| rule.verdict == Verdict::AllowStateful);
+    Vec::from_iter(stateful.flat_map(|(rule, priority)| {
+        let all = rule.selector.variants.iter().flat_map(|it| parts(it, rule.verdict));
+        all.map(move |part| (priority, rule.mark, by_register(part.base)))
+    }))
+}
+
+/// Returns the ports that a rule is limited to at a switch, with the other members of their bonds.
+fn ports_of(rule: &ParsedRule, setup: &Setup, dpid: Dpid) -> Option<Vec<PortNo>> {
+    let names = &*setup.port_names;
+    Some(setup.policy.interfaces.with_members(rule.selector.ports_at(names)?, dpid, names))
+}
+
+impl<'a> Compiler<'a> {
+    pub(super) fn new(at: Layout, setup: &'a Setup, dpid: Dpid, list: &ParsedList) -> Self {
+        let (numbered, is_stateful) = (setup.policy.numbered_rules_of(dpid), list.is_stateful());
+        let is_masked = !setup.policy.routing.gateways.is_empty() && !list.named.is_empty();
+        let number = match numbered {
+            Some(it) => {
+                digest(&(it.number, is_stateful, at.own, is_masked)) as u32 & !Routine::MASK
+            }
+            None => {
+                let ports =
+                    Vec::from_iter(list.rules.iter().map(|rule| ports_of(rule, setup, dpid)));
+                digest(&(list.digest, &ports, at.own, is_masked)) as u32
+            }
+        };
+        Self {
+            at,
+            setup,
+            dpid,
+            number,
+            in_force: Cube::any().with(LIST, number),
+            is_numbered: numbered.is_some(),
+            is_stateful,
+            is_masked,
+            tracked: &[],
+            numbered: None,
+            conjunctions: 0,
+            flows: Flows::default(),
+        }
+    }
+
+    pub(super) fn add_numbered(&mut self, rule: &'a NumberedRule, meter: Option<&MeterMod>) {
+        (self.numbered, self.conjunctions) = (Some(rule), u32::from(rule.priority) << 16);
+        self.flows.add(tallies::flow(self.at, rule));
+        self.add_whole_rule(&rule.rule, rule.priority, meter, rule.concerns_replies);
+    }
+
+    fn add_whole_rule(
+        &mut self,
+        rule: &ParsedRule,
+        priority: u16,
+        meter: Option<&MeterMod>,
+        concerns_replies: bool,
+    ) {
+        let (ports, effects) =
+            (ports_of(rule, self.setup, self.dpid), self.add_effects(rule, priority, meter));
+        self.add_rule(rule, ports.as_deref(), priority, &effects);
+        if concerns_replies {
+            self.add_replies_of(rule, ports.as_deref(), priority);
+        }
+    }
+
+    /// Returns the actions that look up the sets of a numbered list. [`LIST`] must be set after them.
+    fn classify(&self, sides: [Routine; 2]) -> Vec<Action> {
+        sides
+            .into_iter()
+            .filter(|_| self.is_numbered)
+            .flat_map(|side| side.run(self.at, self.number))
+            .collect()
+    }
+
+    /// Returns the packets that a rule may allow. In a numbered list, a relayed packet that is no reply meets the rules, so that one counts it.
+    fn may_pass(&self) -> Cube {
+        if self.is_numbered && self.is_stateful {
+            Cube::any().with_flag(Flag::Doubtful, false)
+        } else {
+            Cube::any()
+        }
+    }
+
+    /// Returns the action that has a reply judged like any other packet.
+    fn judge_as_request(&self) -> Action {
+        self.at.run(if self.is_numbered { Stage::Select } else { Stage::Rules })
+    }
+
+    fn commit(&self, rule: &ParsedRule, mark: u32) -> Action {
+        match self.is_numbered {
+            true if numbered::has_helper(rule) => {
+                clone(Routine::CommitWithHelper.run(self.at, self.number))
+            }
+            true => clone(Routine::Commit.run(self.at, self.number)),
+            false => replies::commit(self.dpid, mark, 0),
+        }
+    }
+
+    /// Adds the flows that relay a denied packet if it could be a reply to one of these requests.
+    pub(super) fn add_doubts(&mut self, requests: impl Iterator<Item = Variant>, priority: u16) {
+        if self.setup.is_switched() {
+            let possible =
+                requests.flat_map(|it| parts(&it.map(replies::possible), Verdict::AllowStateful));
+            self.add_all(
+                Inner::Doubt,
+                possible,
+                priority,
+                &[set_flag(Flag::Doubtful, true), self.at.run(Stage::Port)],
+            );
+        }
+    }
+
     /// Returns the actions that make a packet again what it was before the rules.
     fn restore(&self) -> Vec<Action> {
         let untrack = self.is_stateful.then(|| nicira(NiciraAction::CtClear));
@@ -183,8 +279,9 @@ impl Compiler<'_> {
 
     /// Adds the flows that lead replies to their part of the list.
     fn add_replies(&mut self, list: &ParsedList) {
-        let marks =
-            BTreeSet::from_iter(list.rules.iter().map(|rule| rule.mark).filter(|it| *it != 0));
+        let marks = BTreeSet::from_iter(
+            list.rules.iter().map(|rule| rule.mark).filter(|it| *it != 0 && !self.is_numbered),
+        );
         let (at, flagged) = (self.at, |flag| Cube::any().with_flag(flag, true));
         for mark in marks {
             // Release 0.3 wrote no label.
@@ -195,12 +292,16 @@ impl Compiler<'_> {
                 self.pass_reply(),
             );
         }
-        self.add(Inner::Replies, 0, Cube::any(), vec![at.run(Stage::Rules)]);
-        for doubtful in [flagged(Flag::Doubtful), tracking::marked()] {
-            self.add(Stage::Rules, REPLIES, doubtful, Vec::new());
-        }
+        self.add(Inner::Replies, 0, Cube::any(), vec![self.judge_as_request()]);
+        self.add(Stage::Rules, REPLIES, tracking::marked().and(&self.may_pass()), Vec::new());
+        let ends_at: Table =
+            if self.is_numbered { Inner::Doubt.into() } else { Stage::Rules.into() };
+        self.add(ends_at, REPLIES, flagged(Flag::Doubtful), Vec::new());
         for kind in [REPLY, RELATED] {
-            let actions = vec![set_flag(Flag::Rejudged, true), at.run(Inner::Replies)];
+            let mut actions =
+                self.classify([Routine::RequestSources, Routine::RequestDestinations]);
+            actions.extend(self.is_numbered.then(|| Action::set_field(LIST, self.number)));
+            actions.extend([set_flag(Flag::Rejudged, true), at.run(Inner::Replies)]);
             self.add(
                 Stage::Rules,
                 REPLIES + 1,
@@ -243,24 +344,15 @@ impl Compiler<'_> {
                 it.lists.extend(ports.clone());
                 it
             });
-            return self.add_all(Inner::Replies, known, priority, &[at.run(Stage::Rules)]);
+            return self.add_all(Inner::Replies, known, priority, &[self.judge_as_request()]);
         }
-        self.add_all(
-            Inner::Replies,
-            variants().flat_map(connections),
-            priority,
-            &self.pass_reply(),
-        );
-        if self.setup.is_switched() {
-            let possible =
-                variants().flat_map(|it| parts(&it.map(replies::possible), rule.verdict));
-            self.add_all(
-                Inner::Doubt,
-                possible,
-                priority,
-                &[set_flag(Flag::Doubtful, true), at.run(Stage::Port)],
-            );
-        }
+        let related = (self.is_numbered && numbered::has_helper(rule))
+            .then(|| clone(Routine::CommitRelated.run(at, self.number)));
+        let pass = Vec::from_iter(related.into_iter().chain(self.pass_reply()));
+        self.add_all(Inner::Replies, variants().flat_map(connections), priority, &pass);
+        // The rules of a numbered list share the flows for their ports.
+        let is_numbered = self.is_numbered;
+        self.add_doubts(variants().filter(|it| !is_numbered || served_by(it).is_none()), priority);
     }
 
     fn add_all(
@@ -322,6 +414,9 @@ impl Compiler<'_> {
         if rule.selector.spares_control {
             common = common.with_flag(Flag::Control, false);
         }
+        if rule.verdict.allows() {
+            common = common.and(&self.may_pass());
+        }
         if !rule.verdict.allows() && ports.is_none() {
             common = common.with_flag(Flag::Trusted, false);
         }
@@ -339,13 +434,14 @@ impl Compiler<'_> {
             let mark = Some(rule.mark)
                 .filter(|mark| *mark != 0 && is_ip(&variant))
                 .or_else(|| self.mark_of_first(rule, &variant, priority));
-            let next = match rule.verdict.allows() {
-                // It skips users' flows in table 0 if Baton has another table, as it did in release 0.2.
-                true => Some(resubmit(self.setup.table)),
-                false => (self.is_stateful && ports.is_none()).then(|| self.at.run(Inner::Doubt)),
-            };
-            let mut actions = Vec::from_iter(mark.map(|mark| replies::commit(self.dpid, mark)));
-            actions.extend(self.restore().into_iter().chain(effects.iter().cloned()).chain(next));
+            let mut actions = Vec::from_iter(mark.map(|mark| self.commit(rule, mark)));
+            let is_doubted = !rule.verdict.allows() && self.is_stateful && ports.is_none();
+            actions.extend(self.restore().into_iter().chain(effects.iter().cloned()));
+            actions.extend(is_doubted.then(|| self.at.run(Inner::Doubt)));
+            actions
+                .extend(self.numbered.into_iter().flat_map(|rule| tallies::count(self.at, rule)));
+            // It skips users' flows in table 0 if Baton has another table, as it did in release 0.2.
+            actions.extend(rule.verdict.allows().then(|| resubmit(self.setup.table)));
             self.add_variant(
                 Stage::Rules.into(),
                 &variant,

@@ -37,9 +37,14 @@ pub(super) fn tracked(bits: u32) -> Cube {
     Cube::any().with_masked(nxm::CT_STATE, TRACKED | bits, TRACKED | bits | INVALID)
 }
 
-pub(super) fn track(flags: CtFlags, table: Option<TableId>, actions: Vec<Action>) -> Action {
+pub(super) fn track(
+    flags: CtFlags,
+    table: Option<TableId>,
+    alg: u16,
+    actions: Vec<Action>,
+) -> Action {
     let zone = CtZone::Field(Subfield::of(ARGUMENT, 0, 16));
-    nicira(NiciraAction::Ct(Conntrack { flags, zone, table, alg: 0, actions }))
+    nicira(NiciraAction::Ct(Conntrack { flags, zone, table, alg, actions }))
 }
 
 /// Returns the stages that prepare a frame for the rules.
@@ -142,7 +147,7 @@ fn add_tracking(at: Layout, setup: &Setup, tracker: Option<Dpid>, flows: &mut Fl
     let routed = routed.into_iter().map(|vlan| (3, Cube::any().in_vlan(vlan), zone(zones::ROUTED)));
     let others = [(2, Cube::any().in_vlan(0), zone(zones::UNTAGGED)), (1, Cube::any(), by_vlan)];
     for (priority, frames, mut actions) in routed.chain(others) {
-        actions.push(track(CtFlags::empty(), Some(at.table(Stage::Select)), Vec::new()));
+        actions.push(track(CtFlags::empty(), Some(at.table(Stage::Select)), 0, Vec::new()));
         for family in [IPV4, IPV6] {
             let fields = of(family).and(&frames).with_flag(Flag::Control, false);
             flows.add(at.flow(Stage::Track, priority, &fields, actions.clone()));

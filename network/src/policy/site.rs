@@ -2,7 +2,11 @@
 
 use super::gateways::{Gateway, NoRouting, Routing, StaticRoute};
 use super::interfaces::Interfaces;
-use super::rules::{NoList, NoRule, ParsedList, Rule, RuleList, Sets, check_set, digest};
+use super::rules::names::inner_set;
+use super::rules::numbered::NumberedList;
+use super::rules::{
+    NoList, NoRule, Numbering, ParsedList, Rule, RuleList, Sets, check_set, digest, parse,
+};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,12 +53,21 @@ pub struct Assigned {
     /// The list.
     pub list: Arc<RuleList>,
     #[serde(skip)]
-    parsed: Parsed,
+    parsed: Parsed<ParsedList>,
+    /// A list has none until the policy changes at cluster level 5. A snapshot has them in a section of their own.
+    #[serde(skip)]
+    numbering: Option<Arc<Numbering>>,
+    #[serde(skip)]
+    numbered: Parsed<NumberedList>,
 }
 
 /// A list that is parsed once, by the first session that needs it. It is no part of the policy's value.
-#[derive(Clone, Debug, Default)]
-struct Parsed(Arc<OnceLock<Arc<ParsedList>>>);
+#[derive(Debug, Default)]
+struct Parsed<T>(Arc<OnceLock<Arc<T>>>);
+
+/// The numbers of each list of a policy, in their order; empty if none has any.
+#[doc(hidden)]
+pub type Numberings = Vec<Option<Arc<Numbering>>>;
 
 /// A change of a policy. What is absent stays.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -74,6 +87,10 @@ pub struct PolicyChange {
     /// All bonds and settings of the gateway. The log has them behind the rest.
     #[serde(skip)]
     pub interfaces: Option<Interfaces>,
+    /// The numbers of the lists after the change. The log has them behind the interfaces.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub numberings: Numberings,
 }
 
 /// Why a policy is invalid.
@@ -134,6 +151,84 @@ impl Policy {
             || self.lists.iter().flat_map(|it| &it.list.rules).any(Rule::has_effects)
     }
 
+    /// Returns whether nodes of release 0.4 would misread it.
+    #[doc(hidden)]
+    pub fn needs_fifth_level(&self) -> bool {
+        let mut rules = self.lists.iter().flat_map(|it| &it.list.rules).chain(&self.expectations);
+        rules.any(|rule| parse::needs_fifth_level(&rule.text))
+            || self.sets.values().flatten().any(|member| inner_set(member).is_some())
+            || self.routing.routes.array_windows().any(|[one, next]| one.to == next.to)
+    }
+
+    /// Returns a change of this policy with the numbers of its lists, which need cluster level 5.
+    #[doc(hidden)]
+    pub fn number(&self, change: PolicyChange) -> PolicyChange {
+        let after = self.after(change.clone());
+        let lists = self.lists.iter().filter(|it| !it.list.is_empty());
+        let former = BTreeMap::from_iter(
+            lists.flat_map(|it| it.switches.keys().map(move |dpid| (dpid, it))),
+        );
+        let number = |it: &Assigned| {
+            let former = it.numbering.as_ref().map(|_| it).or_else(|| {
+                it.switches.keys().chain([&EVERY_SWITCH]).find_map(|dpid| former.get(dpid).copied())
+            });
+            let former = former.and_then(|it| Some((&*it.list, it.numbering.as_deref()?)));
+            (!it.list.is_empty()).then(|| Arc::new(Numbering::of(&it.list, &after.sets, former)))
+        };
+        PolicyChange {
+            numberings: after.lists.iter().map(number).collect(),
+            interfaces: Some(after.interfaces),
+            ..change
+        }
+    }
+
+    /// Returns the numbers of its lists.
+    #[doc(hidden)]
+    pub fn numberings(&self) -> Numberings {
+        let has_any = self.lists.iter().any(|it| it.numbering.is_some());
+        self.lists.iter().filter(|_| has_any).map(|it| it.numbering.clone()).collect()
+    }
+
+    /// Returns the same with these numbers.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_numberings(mut self, numberings: Numberings) -> Self {
+        for (it, numbering) in
+            self.lists.iter_mut().zip(numberings).filter(|(it, new)| it.numbering != *new)
+        {
+            (it.numbering, it.numbered) =
+                (numbering.filter(|numbers| numbers.fits(&it.list)), Parsed::default());
+        }
+        self
+    }
+
+    /// Returns the rules of a switch with their numbers, if they have any.
+    pub(crate) fn numbered_rules_of(&self, dpid: Dpid) -> Option<&Arc<NumberedList>> {
+        let it = self.list_of(dpid)?;
+        let (numbers, parsed) = (it.numbering.as_ref()?, self.rules_in(it)?);
+        Some(
+            it.numbered
+                .0
+                .get_or_init(|| Arc::new(NumberedList::new(&it.list, parsed, &self.sets, numbers))),
+        )
+    }
+
+    /// Returns how many rules of a switch still have to be [prepared](Self::prepare).
+    #[doc(hidden)]
+    pub fn unprepared(&self, dpid: Dpid) -> usize {
+        let is_due = |it: &&Assigned| {
+            it.parsed.0.get().is_none() || it.numbering.is_some() && it.numbered.0.get().is_none()
+        };
+        self.list_of(dpid).filter(is_due).map_or(0, |it| it.list.rules.len())
+    }
+
+    /// Parses the rules of a switch, which their first use would do otherwise.
+    #[doc(hidden)]
+    pub fn prepare(&self, dpid: Dpid) {
+        self.rules_of(dpid);
+        self.numbered_rules_of(dpid);
+    }
+
     /// Returns the list that a switch has or had under its own name.
     pub fn own_list_of(&self, dpid: Dpid) -> Option<&Assigned> {
         self.lists.iter().find(|assigned| assigned.switches.contains_key(&dpid))
@@ -177,7 +272,7 @@ impl Policy {
         if let Some(sets) = change.sets.filter(|sets| *sets != self.sets) {
             next.sets = sets;
             for assigned in &mut next.lists {
-                assigned.parsed = Parsed::default();
+                (assigned.parsed, assigned.numbered) = Default::default();
                 assigned.switches.values_mut().for_each(|count| *count += 1);
             }
         }
@@ -196,6 +291,7 @@ impl Policy {
         if let Some(interfaces) = change.interfaces {
             next.interfaces = interfaces;
         }
+        next = next.with_numberings(change.numberings);
         next.revision += u64::from(next != *self);
         next
     }
@@ -213,8 +309,14 @@ impl Policy {
             let known = alike.iter().copied().find(|place| *self.lists[*place].list == list);
             let place = known.unwrap_or(self.lists.len());
             if known.is_none() {
-                let (switches, parsed) = (BTreeMap::new(), Parsed::default());
-                self.lists.push(Assigned { switches, list: Arc::new(list), parsed });
+                let (switches, parsed, numbering, numbered) = Default::default();
+                self.lists.push(Assigned {
+                    switches,
+                    list: Arc::new(list),
+                    parsed,
+                    numbering,
+                    numbered,
+                });
                 alike.push(place);
             }
             for dpid in switches {
@@ -243,6 +345,11 @@ impl Policy {
         }
         for (name, members) in &self.sets {
             check_set(name, members).map_err(|why| NoPolicy::Set(name.clone(), why))?;
+            if let Some(inner) =
+                members.iter().filter_map(|it| inner_set(it)).find(|it| !self.sets.contains_key(it))
+            {
+                return Err(NoPolicy::Set(name.clone(), NoRule::UnknownSet(inner)));
+            }
         }
         for assigned in self.lists.iter().filter(|assigned| assigned.parsed.0.get().is_none()) {
             let first = assigned.switches.keys().next().copied().unwrap_or_default();
@@ -273,15 +380,21 @@ impl Policy {
     }
 }
 
-impl PartialEq for Parsed {
+impl<T> Clone for Parsed<T> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+}
+
+impl<T> PartialEq for Parsed<T> {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for Parsed {}
+impl<T> Eq for Parsed<T> {}
 
-impl Hash for Parsed {
+impl<T> Hash for Parsed<T> {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 

@@ -12,6 +12,7 @@ use siphasher::sip::SipHasher13;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 /// Which VLANs a port takes part in.
@@ -232,7 +233,7 @@ impl FromStr for PortVlans {
             match name.as_str() {
                 "port" if port.is_none() => port = Some(port_of(value)?),
                 "tag" if untagged.is_none() => untagged = Some(vlan(value)?),
-                "trunks" => drop(tagged.insert(vlan(value)?)),
+                "trunks" => tagged.extend(vlans(value)?),
                 "vlan_mode" if mode.is_none() => mode = Some(mode_of(value)?),
                 _ => return Err(unknown()),
             }
@@ -260,6 +261,25 @@ fn port_of(text: &str) -> Result<PortNo, NoPort> {
     let number =
         text.parse().ok().map(PortNo).filter(|port| (PortNo(1)..=PortNo::MAX).contains(port));
     number.ok_or_else(|| NoPort::Port(text.to_owned()))
+}
+
+/// Reads a VLAN, or a range like `10-20`.
+pub(super) fn vlans(text: &str) -> Result<RangeInclusive<u16>, NoPort> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    let range = vlan(first).ok().zip(vlan(last).ok()).map(|(first, last)| first..=last);
+    range.filter(|it| !it.is_empty()).ok_or_else(|| NoPort::Vlan(text.to_owned()))
+}
+
+/// Ports that one range may name.
+const MAX_PORT_RANGE: u16 = 4_096;
+
+/// Reads a range of a switch's ports, like `1-24`.
+#[doc(hidden)]
+pub fn port_range(text: &str) -> Option<impl Iterator<Item = PortNo> + use<>> {
+    let (first, last) = text.split_once('-')?;
+    let (first, last): (u16, u16) = (first.parse().ok()?, last.parse().ok()?);
+    (first > 0 && last.checked_sub(first)? < MAX_PORT_RANGE)
+        .then(|| (first..=last).map(|port| PortNo(port.into())))
 }
 
 fn vlan(text: &str) -> Result<u16, NoPort> {

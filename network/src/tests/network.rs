@@ -300,6 +300,7 @@ impl Network {
                     event @ (AppEvent::AddressGone(..)
                     | AppEvent::Spares(_)
                     | AppEvent::LinkFailed(_)
+                    | AppEvent::Denied(..)
                     | AppEvent::Duplicates(_)
                     | AppEvent::Switching(_)
                     | AppEvent::Refused(_)),

@@ -38,7 +38,15 @@ impl Operations {
 
     /// Returns all flows of a switch.
     pub(super) async fn flows(&self, dpid: Dpid) -> Result<Vec<FlowStats>, Status> {
-        let parts = self.ask_switch(dpid, body_of("flows")?).await?;
+        self.some_flows(dpid, FlowStatsRequest::all()).await
+    }
+
+    pub(super) async fn some_flows(
+        &self,
+        dpid: Dpid,
+        request: FlowStatsRequest,
+    ) -> Result<Vec<FlowStats>, Status> {
+        let parts = self.ask_switch(dpid, MultipartRequestBody::Flow(request)).await?;
         let flows = |part| if let MultipartReplyBody::Flow(flows) = part { flows } else { vec![] };
         Ok(parts.into_iter().flat_map(flows).collect())
     }

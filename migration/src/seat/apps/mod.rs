@@ -338,10 +338,10 @@ impl Apps {
 }
 
 /// Returns a packet-in with its port and metadata, if applications see it. They see neither discovery frames, nor copies of
-/// what the switch has forwarded, nor truncated packets, which forwarding drops and counts.
+/// what the switch has forwarded or denied, nor truncated packets, which forwarding drops and counts.
 pub(super) fn for_apps(packet: &PacketIn) -> Option<(&PacketIn, PortNo, u64)> {
-    let is_batons =
-        network::is_discovery(&packet.data) || Stage::of(packet.cookie) == Some(Stage::Copy);
+    let is_batons = network::is_discovery(&packet.data)
+        || matches!(Stage::of(packet.cookie), Some(Stage::Copy | Stage::Track));
     let in_port = packet.in_port().filter(|_| !is_batons && !packet.is_truncated())?;
     Some((packet, in_port, packet.fields.get(key::METADATA).unwrap_or(0)))
 }

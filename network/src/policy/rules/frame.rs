@@ -31,7 +31,7 @@ impl ParsedList {
 }
 
 /// Returns a frame's addresses, protocol and ports. Other fields match any rule.
-fn headers_of(frame: &[u8]) -> Option<Cube> {
+pub(crate) fn headers_of(frame: &[u8]) -> Option<Cube> {
     let header = Header::of(frame)?;
     let ethernet = in_vlan(header.tag.unwrap_or(0))
         .with(key::ETH_SRC, header.src)

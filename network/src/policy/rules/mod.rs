@@ -7,8 +7,10 @@
 //! The first rule that matches a packet decides.
 
 pub(crate) mod effects;
-mod frame;
+pub(crate) mod frame;
 pub(crate) mod names;
+pub(crate) mod numbered;
+mod numbering;
 pub(crate) mod parse;
 pub(crate) mod search;
 pub(crate) mod selector;
@@ -17,6 +19,7 @@ pub(crate) mod tests;
 mod warnings;
 
 pub use names::{Sets, check_set};
+pub use numbering::Numbering;
 pub use parse::NoRule;
 pub use warnings::Warning;
 
@@ -126,6 +129,20 @@ impl Rule {
         parse::check(&self.text).and(Effects::read(&self.text).map(drop))
     }
 
+    /// Returns its name, if it has one.
+    pub fn name(&self) -> Option<&str> {
+        self.value_of("name")
+    }
+
+    /// Returns whether the nodes log the packets that it denies.
+    pub fn logs(&self) -> bool {
+        self.value_of("log").and_then(parse::boolean).unwrap_or(false)
+    }
+
+    fn value_of(&self, key: &str) -> Option<&str> {
+        parse::items(&self.text).into_iter().find(|(name, _)| name == key)?.1.pop()
+    }
+
     /// Returns whether it mirrors, or limits the rate.
     pub fn has_effects(&self) -> bool {
         Effects::read(&self.text).is_ok_and(|it| !it.is_empty())
@@ -176,8 +193,16 @@ impl RuleList {
             return Err(NoList::TooManyRules(self.rules.len()));
         }
         let (mut rules, mut flows) = (Vec::<ParsedRule>::new(), 0);
-        for (Rule { verdict, text }, number) in self.with_default().zip(1..) {
-            let read = parse::selector(&text, sets).and_then(|it| Ok((it, Effects::read(&text)?)));
+        for (rule, number) in self.with_default().zip(1..) {
+            let (logs_allowed, Rule { verdict, text }) =
+                (rule.verdict.allows() && rule.logs(), rule);
+            let read = parse::selector(&text, sets).and_then(|it| {
+                if logs_allowed {
+                    Err(NoRule::LogsAllowed)
+                } else {
+                    Ok((it, Effects::read(&text)?))
+                }
+            });
             let (selector, effects) = read.map_err(|why| NoList::Rule {
                 number,
                 text: text.chars().take(MAX_SHOWN).collect(),

@@ -3,11 +3,11 @@
 use super::NoRule;
 use ipnet::IpNet;
 use openflow::MacAddr;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
-/// Named sets of hosts. A member is an IP address, a network or an Ethernet address.
+/// Named sets of hosts. A member is an IP address, a network, an Ethernet address or the name of another set.
 pub type Sets = BTreeMap<String, Vec<String>>;
 
 /// A member of a set.
@@ -25,7 +25,30 @@ pub fn check_set(name: &str, members: &[String]) -> Result<(), NoRule> {
     if !is_set_name(name) {
         return Err(NoRule::SetName(name.to_owned()));
     }
-    members.iter().try_for_each(|text| member(text).map(drop))
+    members
+        .iter()
+        .filter(|text| inner_set(text).is_none())
+        .try_for_each(|text| member(text).map(drop))
+}
+
+/// Returns the name of the set that a member stands for, if it is one.
+pub(crate) fn inner_set(text: &str) -> Option<String> {
+    Some(text.trim().to_ascii_lowercase()).filter(|name| is_set_name(name) && member(text).is_err())
+}
+
+/// Returns the members of a set, and of the sets within it. Each set counts once, so sets may contain each other.
+pub(super) fn members(name: &str, sets: &Sets) -> Result<Vec<Member>, NoRule> {
+    let (mut all, mut open, mut seen) =
+        (Vec::new(), vec![name.to_owned()], BTreeSet::from([name.to_owned()]));
+    while let Some(name) = open.pop() {
+        for text in sets.get(&name).ok_or(NoRule::UnknownSet(name))? {
+            match member(text).map_err(|why| inner_set(text).ok_or(why)) {
+                Ok(member) => all.push(member),
+                Err(inner) => open.extend(Some(inner?).filter(|name| seen.insert(name.clone()))),
+            }
+        }
+    }
+    Ok(all)
 }
 
 pub(super) fn is_set_name(name: &str) -> bool {

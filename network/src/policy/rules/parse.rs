@@ -8,10 +8,10 @@
 use super::MAX_RULE_FLOWS;
 use super::names::{self, Member, Sets};
 use super::selector::{PortName, Selector, Variant};
-use crate::MAX_VLAN;
 use crate::packet::ethernet::{IPV4, IPV6};
 use crate::packet::ip::{ICMP, ICMPV6, SCTP, TCP, UDP, in_network};
 use crate::policy::cube::Cube;
+use crate::policy::vlans::{self, port_range};
 use ipnet::IpNet;
 use openflow::ofctl::{self, ParseError};
 use openflow::{Key, key};
@@ -67,6 +67,17 @@ pub enum NoRule {
         "it takes more than {MAX_RULE_FLOWS} flows at a switch; next: use networks in place of single addresses"
     )]
     TooManyFlows,
+    /// Its name is invalid.
+    #[error(
+        "{0:?} is not a name for a rule; expected up to {MAX_RULE_NAME} bytes, without quotes or backslashes"
+    )]
+    Name(String),
+    /// The value of `log` is invalid.
+    #[error("log: expected true or false, not {0:?}")]
+    Log(String),
+    /// It allows, and is to log.
+    #[error("only a rule that denies can log")]
+    LogsAllowed,
 }
 
 /// The parts of a text, by what they concern.
@@ -109,6 +120,8 @@ const LISTED: [&str; 16] = [
 ];
 /// Bytes of the name of a switch's port.
 const MAX_PORT_NAME: usize = 15;
+/// Bytes of the name of a rule.
+const MAX_RULE_NAME: usize = 128;
 
 /// Checks a text without its sets.
 pub(super) fn check(text: &str) -> Result<(), NoRule> {
@@ -173,7 +186,13 @@ impl<'a> Parts<'a> {
         // `ovs-ofctl` also has masks, and the type of ICMP in `tp_src`.
         let is_plain = |value: &str| value.contains(['/', 'x']) || value.parse::<u16>().is_ok();
         match known {
-            "mirror" | "rate" => {}
+            "name" if !matches!(values, [name] if is_rule_name(name)) => {
+                return Err(NoRule::Name(values.join("|")));
+            }
+            "log" if boolean(&values.concat()).is_none() => {
+                return Err(NoRule::Log(values.concat()));
+            }
+            "mirror" | "rate" | "name" | "log" => {}
             "from" => self.hosts[SOURCE] = hosts(&lower, sets)?,
             "to" => self.hosts[DESTINATION] = hosts(&lower, sets)?,
             "tp_src" | "tp_dst"
@@ -189,10 +208,8 @@ impl<'a> Parts<'a> {
                     self.protocols.push((protocol(value)?, None));
                 }
             }
-            "vlan" => self.vlans = Some(lower.iter().map(|it| vlan(it)).collect::<Result<_, _>>()?),
-            "in_port" => {
-                self.in_ports = values.iter().map(|it| in_port(it)).collect::<Result<_, _>>()?
-            }
+            "vlan" => self.vlans = Some(vlan_list(&lower)?),
+            "in_port" => self.in_ports = in_ports(values)?,
             _ if values.len() > 1 && LISTED.contains(&name) => {
                 self.listed.push(values.iter().map(|value| format!("{name}={value}")).collect());
             }
@@ -323,7 +340,7 @@ fn family_of(member: &Member) -> Option<u16> {
     }
 }
 
-fn host(member: Member, side: usize) -> Cube {
+pub(super) fn host(member: Member, side: usize) -> Cube {
     match member {
         Member::Network(network) => {
             let [source, destination] =
@@ -339,16 +356,14 @@ fn hosts(values: &[String], sets: Option<&Sets>) -> Result<Option<Vec<Member>>, 
     let (mut members, mut is_any) = (Vec::new(), false);
     let mut seen = BTreeSet::new();
     for value in values.iter().filter(|value| seen.insert(*value)) {
-        match sets.map(|sets| sets.get(value)) {
+        match sets {
             _ if value == "any" => is_any = true,
             _ if !names::is_set_name(value) => members.push(names::member(value)?),
             None => is_any = true,
-            Some(None) => return Err(NoRule::UnknownSet(value.clone())),
-            Some(Some(set)) => {
-                for member in set {
-                    members.push(names::member(member)?);
-                }
-            }
+            Some(sets) => members.extend(names::members(value, sets)?),
+        }
+        if members.len() > MAX_RULE_FLOWS {
+            return Err(NoRule::TooManyFlows);
         }
     }
     Ok((!is_any).then_some(members))
@@ -370,8 +385,50 @@ fn protocol(text: &str) -> Result<Protocol, NoRule> {
     })
 }
 
-fn vlan(text: &str) -> Result<u16, NoRule> {
-    text.parse().ok().filter(|vlan| *vlan <= MAX_VLAN).ok_or_else(|| NoRule::Vlan(text.to_owned()))
+fn vlan_list(values: &[String]) -> Result<Vec<u16>, NoRule> {
+    let mut all = BTreeSet::new();
+    for text in BTreeSet::from_iter(values) {
+        let range = if text.parse() == Ok(0_u16) { Ok(0..=0) } else { vlans::vlans(text) };
+        all.extend(range.map_err(|_| NoRule::Vlan(text.clone()))?);
+    }
+    Ok(Vec::from_iter(all))
+}
+
+fn in_ports(values: &[&str]) -> Result<Vec<PortName>, NoRule> {
+    let mut all = Vec::new();
+    for text in values {
+        match port_range(text) {
+            Some(range) => all.extend(range.map(PortName::Number)),
+            None => all.push(in_port(text)?),
+        }
+        if all.len() > MAX_RULE_FLOWS {
+            return Err(NoRule::TooManyFlows);
+        }
+    }
+    Ok(all)
+}
+
+/// A name becomes the label of a metric.
+fn is_rule_name(name: &str) -> bool {
+    (1..=MAX_RULE_NAME).contains(&name.len())
+        && !name.contains(|it: char| it.is_control() || "\"\\".contains(it))
+}
+
+pub(super) fn boolean(text: &str) -> Option<bool> {
+    match &*text.to_ascii_lowercase() {
+        "true" | "yes" | "on" => Some(true),
+        "false" | "no" | "off" => Some(false),
+        _ => None,
+    }
+}
+
+/// Returns whether nodes of release 0.4 cannot read a text.
+pub(crate) fn needs_fifth_level(text: &str) -> bool {
+    items(text).iter().any(|(name, values)| match &**name {
+        "name" | "log" => true,
+        "vlan" | "in_port" => values.iter().any(|it| port_range(it).is_some()),
+        _ => false,
+    })
 }
 
 pub(super) fn in_port(text: &str) -> Result<PortName, NoRule> {

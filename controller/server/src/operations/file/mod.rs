@@ -27,6 +27,7 @@ pub mod limits;
 mod placement;
 pub(crate) mod rule_flows;
 mod rules;
+mod shorthands;
 #[cfg(test)]
 mod tests;
 
@@ -260,7 +261,7 @@ pub(crate) fn parse(text: &str) -> Result<File, String> {
 }
 
 fn read(text: &str, names: &Names) -> Result<File, String> {
-    let written: RawFile = serde_norway::from_str(text).map_err(|error| error.to_string())?;
+    let written: RawFile = shorthands::from_yaml(text)?;
     let (mut policy, replaces) = policy(&written)?;
     let switches = written.switches.0;
     let for_all =
@@ -271,14 +272,15 @@ fn read(text: &str, names: &Names) -> Result<File, String> {
     }
     let mut own = BTreeMap::<Dpid, Keys>::new();
     let mut wanted = BTreeMap::<Dpid, Desired>::new();
-    let mut footprints = HashMap::new();
+    let (mut footprints, mut ranges) = (HashMap::new(), shorthands::Ranges::default());
     for (switch, objects) in switches {
         let dpid = match switch.as_str() {
             "*" => EVERY_SWITCH,
             name => names.switch(name).map_err(|why| format!("switches: {why}"))?,
         };
-        let Objects { flows, groups, meters, mut ports, bonds, rules, default, stateful } =
+        let Objects { flows, groups, meters, ports, bonds, rules, default, stateful } =
             objects.unwrap_or_default();
+        let mut ports = ranges.expand(ports).map_err(|why| format!("switch {switch}: {why}"))?;
         if dpid == EVERY_SWITCH
             && (flows.len() + groups.len() + meters.len() + ports.len() > 0 || bonds.is_some())
         {

@@ -24,6 +24,8 @@ pub(super) struct Rule {
     stateful: Option<bool>,
     mirror: Option<Value>,
     rate: Option<Value>,
+    name: Option<Value>,
+    log: Option<Value>,
 }
 
 /// The keys of the whole file, or of one switch, that make up a list.
@@ -81,6 +83,10 @@ impl Rule {
         let inner =
             inner.map(|it| it.as_bool().ok_or("stateful: expected true or false")).transpose()?;
         let stateful = self.stateful.or(inner).unwrap_or(is_stateful && verdict == "allow");
+        let [name, log] = [("name", &self.name), ("log", &self.log)].map(|(key, outer)| {
+            let inner = packets.as_mapping_mut().and_then(|map| map.shift_remove(key));
+            outer.clone().or(inner).map(|value| label(key, &value)).transpose()
+        });
         let mut text = text_of(&packets)?;
         for (key, value) in [("mirror", &self.mirror), ("rate", &self.rate)] {
             text.extend(
@@ -91,6 +97,7 @@ impl Rule {
                     .map(|it| format!(",{key}={}", it.join("|").replace(' ', ""))),
             );
         }
+        text.extend(name?.into_iter().chain(log?));
         if stateful && verdict == "deny" {
             return Err(format!("{text:?}: only a rule that allows can be stateful"));
         }
@@ -101,6 +108,18 @@ impl Rule {
         })?;
         Ok(proto::Rule { verdict: verdict.to_owned(), packets: rule.text, stateful })
     }
+}
+
+/// Returns `name` or `log` as a part of a rule's text, in which a hyphen stands for what would end the value.
+fn label(key: &str, value: &Value) -> Result<String, String> {
+    let text = value
+        .as_bool()
+        .map(|it| it.to_string())
+        .or(word(value).ok())
+        .ok_or(format!("{key}: expected one value"))?;
+    let words =
+        text.split(|it: char| it.is_whitespace() || ",|".contains(it)).filter(|it| !it.is_empty());
+    Ok(format!(",{key}={}", Vec::from_iter(words).join("-")))
 }
 
 /// Reads the section `sets`.

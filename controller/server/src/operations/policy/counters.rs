@@ -2,17 +2,17 @@
 
 use super::wire::rule_of;
 use crate::operations::declared::states;
-use crate::operations::{Operations, parse};
+use crate::operations::{Operations, offload, parse};
 use baton_node::cluster::query::peer_of;
 use baton_proto::admin as proto;
 use migration::ownership::ObjectKind;
 use network::declared::{Setup, cookie};
-use network::pipeline::{Stage, flat, rule_at};
+use network::pipeline::{Stage, Tallies, flat, rule_at};
 use network::{EVERY_SWITCH, Policy};
 use openflow::{Dpid, FlowStats, TableId, Version};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tonic::Status;
+use tonic::{Code, Status};
 
 impl Operations {
     /// Returns the rules of one switch or of all, with their counters.
@@ -43,11 +43,7 @@ impl Operations {
             let state = reported.remove(&(ObjectKind::Flow.to_string(), flat::state_name(&policy)));
             let state = state.map_or(unreported.to_owned(), |(state, _)| state);
             // A switch that does not answer has no counters, which the reply shows.
-            let counts = self
-                .flows(dpid)
-                .await
-                .ok()
-                .map(|flows| count(&flows, self.rule_finder(dpid, &policy)));
+            let counts = self.rule_counts(dpid, &policy).await.ok();
             for (index, rule) in list.with_default().enumerate() {
                 let count =
                     counts.as_ref().map(|counts| counts.get(&index).copied().unwrap_or_default());
@@ -67,6 +63,29 @@ impl Operations {
         Ok(proto::ListRulesReply { answered_by, applied, rules })
     }
 
+    /// Returns the packets and bytes of a switch's rules, by their indexes.
+    pub(in crate::operations) async fn rule_counts(
+        &self,
+        dpid: Dpid,
+        policy: &Arc<Policy>,
+    ) -> Result<BTreeMap<usize, [u64; 2]>, Status> {
+        let (shared, is_flat) = (
+            Arc::clone(policy),
+            self.setup_of(dpid, policy).is_some_and(|(_, setup)| !setup.has_pipeline),
+        );
+        if !is_flat && let Some(tallies) = offload(move || Tallies::of(&shared, dpid)).await? {
+            match self.some_flows(dpid, Tallies::request()).await {
+                Ok(flows) if !flows.is_empty() || self.node.registry.session(dpid).is_some() => {
+                    return Ok(count(&flows, |flow| tallies.counted_by(flow)));
+                }
+                Err(status) if status.code() != Code::FailedPrecondition => return Err(status),
+                // Only a node with a session knows whether the switch has the pipeline.
+                _ => {}
+            }
+        }
+        Ok(count(&self.flows(dpid).await?, self.rule_finder(dpid, policy)))
+    }
+
     /// Returns a function that gives the index of the rule that a flow of this switch belongs to.
     pub(in crate::operations) fn rule_finder(
         &self,
@@ -77,7 +96,9 @@ impl Operations {
         let (version, setup) = self.setup_of(dpid, policy).unwrap_or_else(unknown);
         let switch = flat::Switch { dpid, version, setup: &setup, vlans: &self.vlans_of(dpid) };
         let flat = if setup.has_pipeline { BTreeMap::new() } else { switch.rules_by_priority() };
+        let tallies = Tallies::of(policy, dpid);
         move |flow| match Stage::of(flow.cookie) {
+            Some(Stage::Rules) if let Some(tallies) = &tallies => tallies.rule_at(flow.priority),
             Some(Stage::Rules) => rule_at(flow.priority),
             None if cookie::is_declared(flow.cookie) && flow.table_id == TableId(0) => {
                 flat.get(&flow.priority).copied()

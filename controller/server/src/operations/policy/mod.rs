@@ -123,10 +123,11 @@ impl Operations {
             }
             _ => Status::invalid_argument(why.to_string()),
         })?;
-        if let (_, level) = self.policy()
-            && level < Level::FOURTH
-            && after.needs_fourth_level()
-        {
+        let (_, level) = self.policy();
+        if level < Level::FIFTH && after.needs_fifth_level() {
+            return Err(refused(&Refusal::NeedsLevel { needs: Level::FIFTH, level }));
+        }
+        if level < Level::FOURTH && after.needs_fourth_level() {
             return Err(refused(&Refusal::NeedsLevel { needs: Level::FOURTH, level }));
         }
         let (revision, changed) = (before.revision, differences(before, &after, &listed));
@@ -138,6 +139,7 @@ impl Operations {
         let (named, more) = reply.changed.split_at(reply.changed.len().min(MAX_NAMED));
         let mut summary = named.join(", ");
         summary.extend((!more.is_empty()).then(|| format!(" and {} more", more.len())));
+        let change = if level >= Level::FIFTH { &before.number(change.clone()) } else { change };
         Ok((Op::set_policy(change, self.upload_id(), revision, summary, reason.to_owned()), reply))
     }
 }

@@ -89,6 +89,7 @@ pub(in crate::operations) fn read_change(
     interfaces.bonds.extend(read_bonds(bonds)?);
     interfaces.bonds.retain(|_, all| !all.is_empty());
     Ok(PolicyChange {
+        numberings: Vec::new(),
         interfaces: (interfaces != before.interfaces).then_some(interfaces),
         mode: (!forwarding.is_empty()).then(|| parse(&forwarding)).transpose()?,
         sets: is_given("sets", sets.len()).then(|| read_sets(sets)).transpose()?,

@@ -97,8 +97,8 @@ impl Operations {
         for Exit { port, packet, flow } in traced.exits {
             let cookie = flow.filter(|_| port == PortNo::CONTROLLER).map(|flow| flows[flow].cookie);
             match cookie {
-                // Baton only learns from a copy.
-                Some(cookie) if Stage::of(cookie) == Some(Stage::Copy) => {}
+                // Baton only learns from a copy, or logs it.
+                Some(cookie) if matches!(Stage::of(cookie), Some(Stage::Copy | Stage::Track)) => {}
                 Some(_) if packet.get(key::METADATA).is_some_and(|it| MOVES.contains(it)) => {
                     visit.outcome.push("held until its receiver has moved".to_owned());
                 }
