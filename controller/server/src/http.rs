@@ -158,7 +158,9 @@ async fn targets(State((node, _)): State<(Node, Metrics)>) -> Response {
 }
 
 async fn expose(State((node, metrics)): State<(Node, Metrics)>, headers: HeaderMap) -> Response {
-    metrics.traffic(traffic::counts(&node).await);
+    let (ports, rules) = tokio::join!(traffic::counts(&node), traffic::rule_counts(&node));
+    metrics.traffic(ports);
+    metrics.rules(&rules);
     metrics.loads(&own_loads(node.id, &node.registry).loads);
     metrics.nodes_needed(node.registry.busy.nodes_needed());
     let health = Health::of(&node.consensus);
@@ -173,6 +175,7 @@ async fn expose(State((node, metrics)): State<(Node, Metrics)>, headers: HeaderM
         let judged = operations.judge(&health, state, &Default::default());
         metrics.judged(judged.verdict, &judged.problems, state);
         metrics.conditions(&judged.conditions, judged.tolerance);
+        metrics.links(node.id, state);
     });
     exposition(&metrics, &headers)
 }

@@ -13,6 +13,7 @@ mod histogram;
 mod loads;
 mod process;
 mod raft;
+mod site;
 mod tally;
 #[cfg(test)]
 mod tests;
@@ -42,6 +43,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 use raft::Raft;
+pub use site::RuleCounts;
 use std::fmt::{self, Write};
 use std::hash::Hash;
 use std::path::Path;
@@ -67,6 +69,7 @@ struct Inner {
     access: Access,
     alarms: alarms::Alarms,
     guests: guests::Guests,
+    site: site::Site,
     apps: apps::Apps,
     loads: loads::Loads,
     cluster: Cluster,
@@ -106,6 +109,7 @@ impl Metrics {
             access: Access::register(registry),
             alarms: alarms::Alarms::register(registry),
             guests: guests::Guests::register(registry),
+            site: site::Site::register(registry),
             apps: apps::Apps::register(registry),
             loads: loads::Loads::register(registry),
             cluster: Cluster::register(registry),

@@ -4,6 +4,7 @@ use super::wire::rule_of;
 use crate::operations::declared::states;
 use crate::operations::{Operations, offload, parse};
 use baton_node::cluster::query::peer_of;
+use baton_node::metrics::RuleCounts;
 use baton_proto::admin as proto;
 use migration::ownership::ObjectKind;
 use network::declared::{Setup, cookie};
@@ -63,8 +64,29 @@ impl Operations {
         Ok(proto::ListRulesReply { answered_by, applied, rules })
     }
 
+    /// Returns the counters of a switch's rules for a scrape, unless that would read all its flows.
+    pub(crate) async fn counts_by_name(
+        &self,
+        dpid: Dpid,
+        policy: &Arc<Policy>,
+    ) -> Option<RuleCounts> {
+        self.setup_of(dpid, policy)
+            .filter(|(_, setup)| setup.has_pipeline && policy.unprepared(dpid) == 0)?;
+        Tallies::of(policy, dpid)?;
+        let (counts, mut all) = (self.rule_counts(dpid, policy).await.ok()?, RuleCounts::new());
+        for (index, rule) in policy.list_of(dpid)?.list.with_default().enumerate() {
+            let sums = all
+                .entry((rule.name().unwrap_or_default().to_owned(), dpid, rule.verdict.allows()))
+                .or_default();
+            sums.iter_mut()
+                .zip(counts.get(&index).into_iter().flatten())
+                .for_each(|(sum, count)| *sum = sum.saturating_add(*count));
+        }
+        Some(all)
+    }
+
     /// Returns the packets and bytes of a switch's rules, by their indexes.
-    pub(in crate::operations) async fn rule_counts(
+    async fn rule_counts(
         &self,
         dpid: Dpid,
         policy: &Arc<Policy>,
