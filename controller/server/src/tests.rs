@@ -410,6 +410,7 @@ async fn a_switch_shows_the_seat_of_every_connected_node() {
         gate: Mode::Process,
         n_ports: 4,
         is_open_vswitch: false,
+        lacks_port_translation: false,
         probed: false,
         delivery: Default::default(),
         limitation: None,

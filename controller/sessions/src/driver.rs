@@ -159,6 +159,7 @@ impl Io for Driver<'_> {
             dpid,
             version: shared.version,
             is_open_vswitch: shared.status().is_open_vswitch,
+            lacks_port_translation: shared.status().lacks_port_translation,
             has_guest: config.guest.address.is_some(),
             table: config.flow_tables.of(dpid),
             port_names,

@@ -201,6 +201,8 @@ pub struct SwitchStatus {
     pub probed: bool,
     /// Whether the switch has described itself as Open vSwitch.
     pub is_open_vswitch: bool,
+    /// Whether it is a release before 2.16, whose tracker in user space cannot translate ports alone.
+    pub lacks_port_translation: bool,
     /// The delivery that this session can give.
     pub delivery: Delivery,
     /// Why that is less than the settings ask for.

@@ -203,6 +203,7 @@ impl SwitchStatus {
             n_ports: info.ports.len(),
             probed: false,
             is_open_vswitch: false,
+            lacks_port_translation: false,
             delivery: Delivery::BestEffort,
             limitation: None,
             is_in_step: false,

@@ -21,6 +21,8 @@ pub struct Setup {
     pub entries: Arc<Entries>,
     /// Whether the switch is Open vSwitch.
     pub is_open_vswitch: bool,
+    /// Whether it may take a translation of ports alone for one to the address 0.0.0.0.
+    pub lacks_port_translation: bool,
     /// Whether it can run the pipeline: it is Open vSwitch with OpenFlow 1.3 or later, and has no guest.
     pub has_pipeline: bool,
     /// Whether it speaks OpenFlow 1.5, which has actions of its own for parts of fields.

@@ -2,6 +2,9 @@
 //!
 //! Each address is probed once a minute, and sooner if its host claims another, or another host claims it. An address that gets no
 //! answer is given up. Two hosts that both keep answering for one address are reported.
+//!
+//! The gateway routes by these addresses, and has no cache that would expire. So those in its networks are also *watched*: they are probed
+//! every few seconds, and the whole VLAN is asked for one that misses its probe.
 
 use super::Forwarding;
 use crate::packet::membership::LINK_LOCAL;
@@ -27,12 +30,20 @@ struct Check {
     unanswered: u8,
     /// How often in a row the host has answered although another had claimed the address, and the last time.
     contested: Option<(u8, Duration, Duplicate)>,
+    /// When it was last watched, and whether the answer is still missing.
+    watched_at: Duration,
+    is_awaited: bool,
 }
 
 const CHECK_EVERY: Duration = Duration::from_secs(60);
 const PROBES: u8 = 3;
 /// Probes in one pass, which comes every second.
 const MAX_PROBES: usize = 1_000;
+/// The time between the probes of a watched address. It grows where that would take more than so many probes a second.
+const WATCH_EVERY: Duration = Duration::from_secs(4);
+const WATCHES_PER_SECOND: usize = 50;
+/// Requests to a whole VLAN in one pass.
+const MAX_SEARCHES: usize = 10;
 /// An address that moves is contested once, while the old host may still answer.
 const CONTESTS: u8 = 2;
 /// Time without a contest after which an address is no duplicate.
@@ -58,7 +69,7 @@ impl AddressChecks {
             let times = check.contested.map_or(0, |(times, ..)| times).saturating_add(1);
             check.contested = Some((times, cx.now, duplicate));
         }
-        (check.due, check.unanswered) = (cx.now + CHECK_EVERY, 0);
+        (check.due, check.unanswered, check.is_awaited) = (cx.now + CHECK_EVERY, 0, false);
     }
 
     /// Adopts the addresses that the directory has for these hosts, and hastens the checks of those that are in doubt.
@@ -80,7 +91,13 @@ impl AddressChecks {
             let may_be_replaced =
                 [has_new[0] && has_several(true), has_new[1] && has_several(false)];
             for &address in &host.addresses {
-                let new = Check { due: now + CHECK_EVERY, unanswered: 0, contested: None };
+                let new = Check {
+                    due: now + CHECK_EVERY,
+                    unanswered: 0,
+                    contested: None,
+                    watched_at: now,
+                    is_awaited: false,
+                };
                 let mut check = before.remove(&(station, address)).unwrap_or(new);
                 let is_taken =
                     directory.user_of(station.vlan, address).is_none_or(|it| it.station != station);
@@ -102,6 +119,9 @@ impl Forwarding {
             let hosts = self.hosts.iter().filter(|(_, host)| self.is_edge(host.port));
             all.follow(directory, hosts.map(|(station, _)| station), self.now);
         }
+        if self.pipeline.is_switched() && !cx.setup.policy.routing.gateways.is_empty() {
+            self.watch_addresses(cx, &mut all, out);
+        }
         let due = all.checks.iter_mut().filter(|(_, check)| check.due <= self.now);
         for (&(station, address), check) in due.take(MAX_PROBES) {
             if check.unanswered == PROBES {
@@ -110,13 +130,7 @@ impl Forwarding {
                 continue;
             }
             check.unanswered += 1;
-            let Some(port) = self.hosts.find(station) else { continue };
-            let Some(tag) = self.tag_at(cx, port, station.vlan) else { continue };
-            // The host learns nothing from a probe without a sender (RFC 5227 §2.1.1).
-            let sender =
-                if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { LINK_LOCAL.into() };
-            let probe = Request::new(sender, address).frame(GATEWAY_MAC, station.address, tag);
-            out.send(&Message::PacketOut(PacketOut::new([Action::output(port)], probe.into())));
+            self.probe_address(cx, station, address, out);
         }
         let mut duplicates = Vec::new();
         for check in all.checks.values_mut() {
@@ -130,5 +144,58 @@ impl Forwarding {
             out.tell(AppEvent::Duplicates(duplicates));
         }
         self.addresses = all;
+    }
+
+    fn watch_addresses(&self, cx: &Context<'_>, all: &mut AddressChecks, out: &mut dyn Out) {
+        let (routing, mut probes, mut searches) =
+            (&cx.setup.policy.routing, 0..2 * WATCHES_PER_SECOND, 0..MAX_SEARCHES);
+        let (routers, every) = (
+            routing.redundant_routers(),
+            WATCH_EVERY.max(Duration::from_secs((all.checks.len() / WATCHES_PER_SECOND) as u64)),
+        );
+        for (&(station, address), check) in &mut all.checks {
+            let is_router = routers.contains(&(station.vlan, address));
+            let gateway =
+                routing.in_vlan(station.vlan).iter().find(|it| it.address.contains(&address));
+            if std::mem::take(&mut check.is_awaited) {
+                // Another router takes its share once it is given up.
+                if is_router {
+                    check.due = self.now;
+                }
+                if let Some(gateway) = gateway
+                    && searches.next().is_some()
+                {
+                    self.ask_vlan(
+                        cx,
+                        station.vlan,
+                        Request::new(gateway.address.addr(), address),
+                        out,
+                    );
+                }
+            } else if is_router
+                || gateway.is_some()
+                    && self.now >= check.watched_at + every
+                    && probes.next().is_some()
+            {
+                (check.watched_at, check.is_awaited) = (self.now, true);
+                self.probe_address(cx, station, address, out);
+            }
+        }
+    }
+
+    fn probe_address(
+        &self,
+        cx: &Context<'_>,
+        station: Station,
+        address: IpAddr,
+        out: &mut dyn Out,
+    ) {
+        let Some(port) = self.hosts.find(station) else { return };
+        let Some(tag) = self.tag_at(cx, port, station.vlan) else { return };
+        // The host learns nothing from a probe without a sender (RFC 5227 §2.1.1).
+        let sender =
+            if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { LINK_LOCAL.into() };
+        let probe = Request::new(sender, address).frame(GATEWAY_MAC, station.address, tag);
+        out.send(&Message::PacketOut(PacketOut::new([Action::output(port)], probe.into())));
     }
 }

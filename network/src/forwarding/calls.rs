@@ -2,30 +2,22 @@
 
 use super::Forwarding;
 use crate::entries::Entry;
-use crate::packet::ethernet::{Header, IPV6};
+use crate::packet::ethernet::Header;
 use crate::packet::frames::probe;
-use crate::packet::ip::group_address;
-use crate::packet::membership::ALL_HOSTS;
-use crate::packet::resolution::router_advertisement;
-use crate::policy::gateways::GATEWAY_LINK_LOCAL;
-use crate::{Context, GATEWAY_MAC, Interface, Out};
+use crate::{Context, GATEWAY_MAC, Out};
 use openflow::{Message, PacketOut, PortNo};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calls {
     /// Probes of the present round that have been sent.
     sought: usize,
-    /// What was advertised last, by which ports, and when that is repeated.
-    advertised: (BTreeMap<u16, Interface>, Vec<PortNo>),
-    advertise_at: Duration,
     teach_at: Duration,
 }
 
 /// Probes a second.
 const MAX_SOUGHT: usize = 200;
-const ADVERTISE_EVERY: Duration = Duration::from_secs(200);
 /// Half of the shortest ageing time of a bridge (IEEE 802.1Q).
 const TEACH_EVERY: Duration = Duration::from_secs(5);
 /// The type of Ethernet's loopback frames, which bridges send to their own address too.
@@ -47,12 +39,15 @@ impl Forwarding {
             .collect()
     }
 
-    /// Asks for the addresses that services seek. It is called once a second.
+    /// Asks for the addresses that services seek, and for routers that no packet would ask for. It is called once a second.
     pub(super) fn seek(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let sought = cx.setup.entries.iter().filter_map(|(_, it)| {
             if let Entry::Seek(ip, vlan) = *it { Some((ip, vlan)) } else { None }
         });
-        let mut sought = sought.peekable();
+        let routers = cx.setup.policy.routing.redundant_routers().into_iter();
+        let routers = routers
+            .filter(|(vlan, ip)| cx.directory.is_some_and(|it| it.user_of(*vlan, *ip).is_none()));
+        let mut sought = sought.chain(routers.map(|(vlan, ip)| (ip, Some(vlan)))).peekable();
         if sought.peek().is_none() {
             return;
         }
@@ -101,37 +96,16 @@ impl Forwarding {
         }
         self.calls.teach_at = self.now + TEACH_EVERY;
     }
-
-    /// Sends the router advertisements that are due.
-    pub(super) fn advertise(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let mut wanted = cx.setup.policy.interfaces.vlans.clone();
-        wanted.retain(|_, it| !it.advertised.is_empty());
-        let wanted = (wanted, self.host_ports(cx));
-        if wanted != self.calls.advertised || self.now >= self.calls.advertise_at {
-            for vlan in BTreeSet::from_iter(wanted.0.keys().chain(self.calls.advertised.0.keys())) {
-                advertise_by(cx, *vlan, &wanted.1, out);
-            }
-            (self.calls.advertised, self.calls.advertise_at) = (wanted, self.now + ADVERTISE_EVERY);
-        }
-    }
-}
-
-pub(super) fn advertise_by(cx: &Context<'_>, vlan: u16, ports: &[PortNo], out: &mut dyn Out) {
-    let Interface { mtu, advertised } =
-        cx.setup.policy.interfaces.vlans.get(&vlan).cloned().unwrap_or_default();
-    let packet = router_advertisement((GATEWAY_LINK_LOCAL, GATEWAY_MAC), mtu, &advertised);
-    let header = Header {
-        dst: group_address(ALL_HOSTS[1]),
-        src: GATEWAY_MAC,
-        tag: None,
-        vlan,
-        ethertype: IPV6,
-    };
-    send(cx, vlan, ports, header.frame(&packet), out);
 }
 
 /// Sends a frame without a tag by those of `ports` that are in a VLAN.
-fn send(cx: &Context<'_>, vlan: u16, ports: &[PortNo], frame: Vec<u8>, out: &mut dyn Out) {
+pub(super) fn send(
+    cx: &Context<'_>,
+    vlan: u16,
+    ports: &[PortNo],
+    frame: Vec<u8>,
+    out: &mut dyn Out,
+) {
     let actions = cx.vlans.outputs(vlan, None, ports.iter().copied());
     if !actions.is_empty() {
         out.send(&Message::PacketOut(PacketOut::new(actions, frame.into())));

@@ -1,7 +1,7 @@
 //! What the gateway's flows leave to the controller: resolving neighbours, pings of the gateway, and ICMP errors.
 
 use super::Forwarding;
-use super::calls::advertise_by;
+use super::advertisements::advertise_by;
 use crate::entries::SERVICE_MAC;
 use crate::packet::ethernet::Header;
 use crate::packet::frames::{USUAL_MTU, as_it_came, fragments};
@@ -12,7 +12,7 @@ use crate::packet::resolution::{ArpMessage, ROUTER_SOLICITATION, Request, defenc
 use crate::pipeline::registers::{Flag, set_flag};
 use crate::pipeline::{Stage, resubmit, routes};
 use crate::policy::gateways::GATEWAY_LINK_LOCAL;
-use crate::{Context, GATEWAY_MAC, Out, Station, TokenBucket};
+use crate::{Context, GATEWAY_MAC, Gateway, Out, Station, TokenBucket};
 use bytes::Bytes;
 use openflow::{Action, MacAddr, Message, PacketOut, PortNo, TableId};
 use std::collections::BTreeMap;
@@ -24,11 +24,14 @@ use std::time::Duration;
 pub(super) struct Unresolved {
     /// By the neighbour's VLAN and address.
     waiting: BTreeMap<(u16, IpAddr), Waiting>,
+    /// How many of them each sender has begun.
+    shares: BTreeMap<Station, usize>,
     errors: TokenBucket,
 }
 
 #[derive(Clone, Debug)]
 struct Waiting {
+    sender: Station,
     request: Request,
     requests: u8,
     next_at: Duration,
@@ -47,6 +50,7 @@ impl Default for Unresolved {
     fn default() -> Self {
         Self {
             waiting: BTreeMap::new(),
+            shares: BTreeMap::new(),
             errors: TokenBucket::new(ERRORS_PER_SECOND, ERRORS_PER_SECOND),
         }
     }
@@ -55,6 +59,31 @@ impl Default for Unresolved {
 impl Unresolved {
     pub(super) fn is_empty(&self) -> bool {
         self.waiting.is_empty()
+    }
+
+    /// Makes room for one more neighbour of a sender, at the cost of the sender that has most; returns whether there is some.
+    fn make_room(&mut self, sender: Station) -> bool {
+        if self.waiting.len() >= MAX_WAITING
+            && let Some((&busiest, &most)) = self.shares.iter().max_by_key(|(_, share)| **share)
+            && most > 1 + self.shares.get(&sender).unwrap_or(&0)
+            && let Some((&key, _)) = self.waiting.iter().find(|(_, it)| it.sender == busiest)
+        {
+            self.take(key);
+        }
+        self.waiting.len() < MAX_WAITING
+    }
+
+    fn put(&mut self, key: (u16, IpAddr), waiting: Waiting) {
+        *self.shares.entry(waiting.sender).or_default() += 1;
+        self.waiting.insert(key, waiting);
+    }
+
+    fn take(&mut self, key: (u16, IpAddr)) -> Option<Waiting> {
+        let waiting = self.waiting.remove(&key)?;
+        if let Some(share @ 2..) = self.shares.remove(&waiting.sender) {
+            self.shares.insert(waiting.sender, share - 1);
+        }
+        Some(waiting)
     }
 }
 
@@ -151,20 +180,30 @@ impl Forwarding {
                 None if packet.protocol == UDP => {
                     self.report(cx, Undelivered::NoPort, header, frame, out)
                 }
-                None => {}
+                None => {
+                    if let Some(reply) = icmp::echo_fragment(&packet, header.payload(frame)) {
+                        self.inject(cx, header_back(header).frame(&reply), true, out);
+                    }
+                }
             }
             return;
         }
-        let (hop, gateway) = match routing.next_hop(packet.destination) {
+        let is_known = |&(hop, it): &(IpAddr, Gateway)| {
+            cx.directory.is_some_and(|all| all.user_of(it.vlan, hop).is_some())
+        };
+        let (hop, gateway) = match routing.next_hops(packet.destination).max_by_key(is_known) {
             _ if packet.hop_limit <= 1 => {
                 return self.report(cx, Undelivered::HopLimit, header, frame, out);
             }
             None => return self.report(cx, Undelivered::NoRoute, header, frame, out),
             Some(next) => next,
         };
-        let (key, mtu) = ((gateway.vlan, hop), cx.setup.policy.interfaces.mtu(gateway.vlan));
+        let mtus = routing
+            .next_hops(packet.destination)
+            .map(|(_, it)| cx.setup.policy.interfaces.mtu(it.vlan));
+        let (key, mtu) = ((gateway.vlan, hop), mtus.fold(u16::MAX, u16::min));
         // Only the switch knows how long the fragments of a reassembled datagram were. A router may fragment only IPv4.
-        let is_known = cx.directory.is_some_and(|it| it.user_of(gateway.vlan, hop).is_some());
+        let is_known = is_known(&(hop, gateway));
         let may_be_reassembled = !is_known && packet.protocol != TCP && cx.setup.tracks(cx.dpid);
         let guesses_mtu = cx.setup.tracks(cx.dpid) && !cx.setup.policy.interfaces.has_mtus();
         let longest = if guesses_mtu { USUAL_MTU } else { mtu };
@@ -174,64 +213,93 @@ impl Forwarding {
         if parts.is_none() && header.payload(frame).len() > mtu.into() {
             return self.report(cx, Undelivered::TooBig(mtu), header, frame, out);
         }
-        if self.unresolved.waiting.len() < MAX_WAITING || self.unresolved.waiting.contains_key(&key)
-        {
-            let request = Request::new(gateway.address.addr(), hop);
-            let new = Waiting { request, requests: 0, next_at: self.now, frames: Vec::new() };
-            let frames = &mut self.unresolved.waiting.entry(key).or_insert(new).frames;
-            // The frame must not keep the whole buffer that it was read into.
-            if frames.len() < MAX_HELD {
-                frames.extend(
-                    parts
-                        .unwrap_or_else(|| vec![frame.to_vec()])
-                        .into_iter()
-                        .map(|it| (*header, it.into())),
-                );
+        let (sender, request) = (header.from(), Request::new(gateway.address.addr(), hop));
+        let mut waiting = match self.unresolved.take(key) {
+            Some(waiting) => waiting,
+            None if is_known || self.unresolved.make_room(sender) => {
+                Waiting { sender, request, requests: 0, next_at: self.now, frames: Vec::new() }
             }
+            None => return,
+        };
+        // The frame must not keep the whole buffer that it was read into.
+        if waiting.frames.len() < MAX_HELD {
+            waiting.frames.extend(
+                parts
+                    .unwrap_or_else(|| vec![frame.to_vec()])
+                    .into_iter()
+                    .map(|it| (*header, it.into())),
+            );
         }
-        self.resolve(cx, out);
+        self.resolve_one(cx, key, waiting, out);
     }
 
     /// Sends the packets whose neighbours are known now, and asks for the others or gives them up.
     pub(super) fn resolve(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let at = self.pipeline.layout(cx);
-        for ((vlan, hop), mut waiting) in std::mem::take(&mut self.unresolved.waiting) {
-            if let Some(next) = cx.directory.and_then(|directory| directory.user_of(vlan, hop)) {
-                // The switch has judged these packets before it knew their receiver's Ethernet address.
-                let dst = next.station.address;
-                if let Some(list) =
-                    cx.setup.policy.rules_of(cx.dpid).filter(|it| it.named.contains(&dst))
-                {
-                    waiting.frames.retain(|(it, frame)| {
-                        list.denies(
-                            &Header { dst, tag: tag_of(it.vlan), ..*it }.frame(it.payload(frame)),
-                        )
-                        .is_none()
-                    });
-                }
-                for (_, frame) in waiting.frames {
-                    out.send(&Message::PacketOut(PacketOut::new(
-                        routes::forward(at, next.station),
-                        frame,
-                    )));
-                }
-                continue;
+        let is_known =
+            |&(vlan, hop): &_| cx.directory.is_some_and(|it| it.user_of(vlan, hop).is_some());
+        let due = self
+            .unresolved
+            .waiting
+            .iter()
+            .filter(|(key, it)| self.now >= it.next_at || is_known(key));
+        for key in Vec::from_iter(due.map(|(key, _)| *key)) {
+            if let Some(waiting) = self.unresolved.take(key) {
+                self.resolve_one(cx, key, waiting, out);
             }
-            if self.now >= waiting.next_at {
-                if waiting.requests == REQUESTS {
-                    waiting.frames.iter().for_each(|(it, frame)| {
-                        self.report(cx, Undelivered::NoHost, it, frame, out)
-                    });
-                    continue;
-                }
-                (waiting.requests, waiting.next_at) =
-                    (waiting.requests + 1, self.now + RETRY_AFTER);
-                let request =
-                    waiting.request.frame(GATEWAY_MAC, waiting.request.audience(), tag_of(vlan));
-                self.inject(cx, request, true, out);
-            }
-            self.unresolved.waiting.insert((vlan, hop), waiting);
         }
+    }
+
+    fn resolve_one(
+        &mut self,
+        cx: &Context<'_>,
+        (vlan, hop): (u16, IpAddr),
+        mut waiting: Waiting,
+        out: &mut dyn Out,
+    ) {
+        if let Some(next) = cx.directory.and_then(|directory| directory.user_of(vlan, hop)) {
+            // The switch has judged these packets before it knew their receiver's Ethernet address.
+            let dst = next.station.address;
+            if let Some(list) =
+                cx.setup.policy.rules_of(cx.dpid).filter(|it| it.named.contains(&dst))
+            {
+                waiting.frames.retain(|(it, frame)| {
+                    list.denies(
+                        &Header { dst, tag: tag_of(it.vlan), ..*it }.frame(it.payload(frame)),
+                    )
+                    .is_none()
+                });
+            }
+            for (_, frame) in waiting.frames {
+                out.send(&Message::PacketOut(PacketOut::new(
+                    routes::forward(self.pipeline.layout(cx), next.station),
+                    frame,
+                )));
+            }
+            return;
+        }
+        if self.now >= waiting.next_at {
+            if waiting.requests == REQUESTS {
+                waiting
+                    .frames
+                    .iter()
+                    .for_each(|(it, frame)| self.report(cx, Undelivered::NoHost, it, frame, out));
+                return;
+            }
+            (waiting.requests, waiting.next_at) = (waiting.requests + 1, self.now + RETRY_AFTER);
+            self.ask_vlan(cx, vlan, waiting.request, out);
+        }
+        self.unresolved.put((vlan, hop), waiting);
+    }
+
+    /// Sends a request of the gateway to all hosts of a VLAN.
+    pub(super) fn ask_vlan(
+        &self,
+        cx: &Context<'_>,
+        vlan: u16,
+        request: Request,
+        out: &mut dyn Out,
+    ) {
+        self.inject(cx, request.frame(GATEWAY_MAC, request.audience(), tag_of(vlan)), true, out);
     }
 
     /// Tells the sender of a frame why it was not delivered.
@@ -274,8 +342,11 @@ impl Forwarding {
 }
 
 fn frame_back(to: &Header, reply: Outgoing) -> Vec<u8> {
-    let (Station { vlan, address }, (ethertype, packet)) = (to.from(), reply.encode());
-    Header { dst: address, src: GATEWAY_MAC, tag: tag_of(vlan), vlan, ethertype }.frame(&packet)
+    header_back(to).frame(&reply.encode().1)
+}
+
+fn header_back(to: &Header) -> Header {
+    Header { dst: to.src, src: GATEWAY_MAC, tag: tag_of(to.vlan), ..*to }
 }
 
 /// Returns the Ethernet address of the gateway's address, or of a virtual one.

@@ -52,6 +52,7 @@
 //! raises a packet-in. An earlier owner's flows are unknown; until they have timed out, learning an address deletes the flows to it.
 
 mod addresses;
+mod advertisements;
 mod answered;
 mod calls;
 mod changes;
@@ -153,6 +154,7 @@ pub struct Forwarding {
     addresses: AddressChecks,
     logical: logical::LogicalPorts,
     calls: calls::Calls,
+    advertisements: advertisements::Advertisements,
 }
 
 /// The period for which this node owns the switch.
@@ -196,6 +198,7 @@ impl Forwarding {
             addresses: AddressChecks::default(),
             logical: logical::LogicalPorts::default(),
             calls: calls::Calls::default(),
+            advertisements: advertisements::Advertisements::default(),
         }
     }
 
@@ -422,7 +425,8 @@ impl Forwarding {
             self.snooping.expire(self.now);
             self.query_members(cx, out);
             self.seek(cx, out);
-            self.advertise(cx, out);
+            let ports = self.host_ports(cx);
+            self.advertisements.send(cx, ports, out);
             self.teach_bridges(cx, out);
         }
     }

@@ -426,7 +426,7 @@ impl Forwarding {
             routes,
             has_paths,
         };
-        all.add_services(switch, routing, [base, digest(&(ports, links))]);
+        all.add_services(switch, routing, cx.directory, [base, digest(&(ports, links))]);
         all.add((base, ports), || ports::compile(at, setup, dpid, &roles, cx.vlans));
     }
 

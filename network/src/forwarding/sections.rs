@@ -1,10 +1,10 @@
 //! Keeps the compiled sections of a pipeline until their inputs change, and has those of the services.
 
-use crate::Context;
-use crate::Routing;
+use crate::{Context, Directory, Routing};
+
 use crate::pipeline::Layout;
 use crate::pipeline::numbered::RuleSections;
-use crate::pipeline::services::{self, Switch, addresses, chains, groups, moves};
+use crate::pipeline::services::{self, Switch, addresses, anchors, chains, groups, moves};
 use crate::policy::rules::digest;
 use std::hash::Hash;
 use std::sync::Arc;
@@ -27,8 +27,8 @@ pub(super) struct Sections {
 
 /// Sections that addresses are spread over, so that a change compiles few of them.
 const SHARDS: usize = 64;
-/// Sections of every plan: three for rules, five for forwarding, and six more for services.
-const COUNT: usize = 14 + SHARDS;
+/// Sections of every plan: three for rules, five for forwarding, and seven more for services.
+const COUNT: usize = 15 + SHARDS;
 
 impl Sections {
     /// Adds the next section, compiled anew if its inputs have changed.
@@ -72,6 +72,7 @@ impl Sections {
         &mut self,
         switch: Switch<'_>,
         routing: &Routing,
+        directory: Option<&Directory>,
         [setup, ports]: [u64; 2],
     ) {
         let entries = digest(&(setup, switch.entries.revision));
@@ -94,6 +95,10 @@ impl Sections {
                 self.add((switch.at, shard), || addresses::compile(switch, shard))
             });
         }
+        let directory = directory.filter(|_| anchors::are_needed(switch, routing));
+        self.add((entries, ports, directory.map(Directory::revision)), || {
+            directory.map(|it| anchors::compile(switch, routing, it)).unwrap_or_default()
+        });
         self.add((entries, ports), || services::entrance(switch));
     }
 

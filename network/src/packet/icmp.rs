@@ -1,6 +1,6 @@
 //! What a gateway answers by ICMP (RFC 792) and ICMPv6 (RFC 4443).
 
-use super::ip::{Datagram, Fragment, ICMP, ICMPV6, Outgoing};
+use super::ip::{Datagram, Fragment, ICMP, ICMPV6, Outgoing, checksum};
 use std::net::IpAddr;
 
 /// Why a packet was not delivered.
@@ -27,6 +27,33 @@ pub(crate) fn echo_reply(request: &Datagram<'_>) -> Option<Outgoing> {
     };
     let is_whole = request.fragment == Fragment::Whole;
     is_whole.then(|| reply(request.destination, request, [&[kind, 0, 0, 0], rest].concat()))
+}
+
+/// Returns the fragment of a reply for one of an echo request, whose bytes are `packet`. The two differ so little that nothing is reassembled.
+pub(crate) fn echo_fragment(request: &Datagram<'_>, packet: &[u8]) -> Option<Vec<u8>> {
+    let is_v4 = request.source.is_ipv4();
+    let (protocol, [asks, answers], hop_limit, addresses) =
+        if is_v4 { (ICMP, [8, 0], 8, 12..20) } else { (ICMPV6, [128, 129], 7, 8..40) };
+    if request.protocol != protocol || request.fragment == Fragment::Whole {
+        return None;
+    }
+    let word = |at: usize| usize::from(u16::from_be_bytes([packet[at], packet[at + 1]]));
+    let mut reply = packet.get(..if is_v4 { word(2) } else { 40 + word(4) })?.to_vec();
+    let start = reply.len() - request.payload.len();
+    let (head, message) = reply.split_at_mut(start);
+    if request.fragment == Fragment::First {
+        let [kind, _, high, low] = message.first_chunk_mut().filter(|it| it[..2] == [asks, 0])?;
+        // RFC 1624 §3.
+        (*kind, [*high, *low]) = (answers, checksum(&[!*high, !*low, !asks, 0xff, answers, 0]));
+    }
+    head[addresses.clone()].rotate_left(addresses.len() / 2);
+    head[hop_limit] = HOP_LIMIT;
+    if is_v4 {
+        head[10..12].fill(0);
+        let sum = checksum(head);
+        head[10..12].copy_from_slice(&sum);
+    }
+    Some(reply)
 }
 
 /// Returns the error about `packet`, whose bytes are `quoted`, unless none may be sent (RFC 1812 §4.3.2.7).

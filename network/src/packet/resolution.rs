@@ -178,15 +178,19 @@ pub(crate) fn defence(address: IpAddr, mac: MacAddr) -> Vec<u8> {
     )
 }
 
-/// Returns a router advertisement to all hosts, with the default lifetimes of RFC 4861 §6.2.1. Without networks, it withdraws the router.
+/// Returns a router advertisement to all hosts, with the default lifetimes of RFC 4861 §6.2.1.
+///
+/// A network is preferred only for the time of RFC 9096 §3.4, because a host may miss that it `is_withdrawn`.
 pub(crate) fn router_advertisement(
     (address, mac): (IpAddr, MacAddr),
+    is_router: bool,
     mtu: Option<u16>,
-    networks: &BTreeSet<IpNet>,
+    (networks, is_withdrawn): (&BTreeSet<IpNet>, bool),
 ) -> Vec<u8> {
     const IS_ON_LINK: u8 = 0x80;
     const AUTONOMOUS: u8 = 0x40;
-    let lifetime_s: u16 = if networks.is_empty() { 0 } else { 1_800 };
+    let lifetime_s: u16 = if is_router { 1_800 } else { 0 };
+    let lifetimes_s = if is_withdrawn { [0; 3] } else { [2_592_000, 2_700, 0] };
     let mut message = [
         &[ROUTER_ADVERTISEMENT, 0, 0, 0, 64, 0][..],
         &lifetime_s.to_be_bytes(),
@@ -204,7 +208,7 @@ pub(crate) fn router_advertisement(
             network.prefix_len(),
             IS_ON_LINK | if network.prefix_len() == 64 { AUTONOMOUS } else { 0 },
         ]);
-        message.extend([2_592_000, 604_800, 0].into_iter().flat_map(u32::to_be_bytes));
+        message.extend(lifetimes_s.into_iter().flat_map(u32::to_be_bytes));
         message.extend(octets(network.network()));
     }
     on_link(address, ALL_HOSTS[1], message)

@@ -27,7 +27,7 @@ pub(crate) enum Inner {
     Translate,
     /// Acts on their connection.
     Connection,
-    /// Chooses a backend by a hash.
+    /// Chooses a backend or a router by a hash.
     Choose,
     /// Records the choice.
     Backend,

@@ -29,6 +29,7 @@ mod placement;
 pub(crate) mod ports;
 pub(crate) mod registers;
 pub(crate) mod replies;
+mod routers;
 pub(crate) mod routes;
 pub(crate) mod rules;
 pub(crate) mod services;
@@ -66,6 +67,7 @@ pub(crate) struct Layout {
     has_meters: bool,
     has_standard_copy: bool,
     has_fifth_level: bool,
+    lacks_port_translation: bool,
 }
 
 /// A section while it is written.
@@ -96,6 +98,7 @@ impl Layout {
             has_meters,
             has_standard_copy: setup.has_standard_copy,
             has_fifth_level: setup.has_fifth_level,
+            lacks_port_translation: setup.lacks_port_translation,
         }
     }
 

@@ -43,6 +43,8 @@ pub(crate) enum Flag {
     Relayed,
     /// It exceeds the MTU of its next network.
     Large,
+    /// It is at the switch by which the replies to its sender leave.
+    Anchored,
     /// A declared flow has said `continue`.
     Continued = CONTINUE_BIT as isize,
     /// It has been sent to the services.

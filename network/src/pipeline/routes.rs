@@ -2,7 +2,7 @@
 
 use super::floods::MULTICAST;
 use super::registers::{Flag, copy, from_bit, set_flag, set_in_port, set_vlan};
-use super::{Flows, Inner, Layout, Section, Stage, icmp, nicira};
+use super::{Flows, Inner, Layout, Section, Stage, icmp, nicira, routers};
 use crate::packet::ethernet::{ARP, IPV4, IPV6};
 use crate::packet::ip::ethertype;
 use crate::packet::resolution::{ADVERTISEMENT, SOLICITATION};
@@ -82,17 +82,22 @@ pub(crate) fn compile(at: Layout, policy: &Policy, directory: &Directory) -> Sec
             }
         }
     }
-    for route in &routing.routes {
-        let (priority, packets) = (1 + u16::from(route.to.prefix_len()), Cube::to(route.to));
-        flows.add(
-            match routing.hop_of(route).and_then(|(hop, it)| directory.user_of(it.vlan, hop)) {
-                Some(router) => at.flow(Stage::Route, priority, &packets, send(router.station)),
-                None => ask(priority, packets),
-            },
-        );
+    for (network, routers) in routers::known(routing, directory) {
+        let (priority, packets) = (1 + u16::from(network.prefix_len()), Cube::to(network));
+        let flow = match routers::choose(
+            at,
+            routers::BY_DESTINATION,
+            &routers,
+            |it| send(it.station).collect(),
+            &mut flows,
+        ) {
+            Some(actions) => at.flow(Stage::Route, priority, &packets, actions),
+            None => ask(priority, packets),
+        };
+        flows.add(flow);
     }
     flows.add(ask(0, Cube::any()));
-    flows.finish()
+    flows.finish_overlapping()
 }
 
 /// Adds [`Inner::Size`].
@@ -102,9 +107,12 @@ fn add_sizes(at: Layout, policy: &Policy, flows: &mut Flows) {
     let networks = networks.map(|(it, vlan, _)| {
         (1 + u16::from(it.prefix_len()), Cube::to(it), policy.interfaces.mtu(vlan))
     });
+    // Among the routers of one network, the smallest MTU keeps the place.
+    let mut networks = Vec::from_iter(networks);
+    networks.sort_by_key(|(.., mtu)| *mtu);
     let (register, bit) = Flag::Large.place();
     for (priority, packets, mtu) in
-        networks.chain([(0, Cube::any(), policy.interfaces.default_mtu())])
+        networks.into_iter().chain([(0, Cube::any(), policy.interfaces.default_mtu())])
     {
         for (tag, header) in [(0, 14), (key::VLAN_PRESENT, 18)] {
             let check = NiciraAction::CheckPktLarger {

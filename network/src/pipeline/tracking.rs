@@ -73,7 +73,9 @@ pub(crate) fn prepare(
     // Switches after the gateway judge a routed packet by the VLAN that it came from.
     let routing = &setup.policy.routing;
     let routed = Cube::any().with(key::ETH_SRC, GATEWAY_MAC);
-    for (network, vlan, _) in routing.networks() {
+    let mut networks = Vec::from_iter(routing.networks());
+    networks.dedup_by_key(|(network, ..)| *network);
+    for (network, vlan, _) in networks {
         let fields = Cube::from(network).and(&routed);
         flows.add(at.flow(
             Stage::Vlan,
@@ -251,7 +253,10 @@ pub(crate) fn masks(
         let routers = routing.networks().map(|(network, vlan, hop)| {
             (network, hop.and_then(|hop| directory.user_of(vlan, hop)))
         });
-        for (network, host) in routers.chain(hosts) {
+        // Among the routers of one network, one that a rule names keeps the place.
+        let mut routers = Vec::from_iter(routers);
+        routers.sort_by_key(|(_, host)| host.is_none_or(|it| !named.contains(&it.station.address)));
+        for (network, host) in routers.into_iter().chain(hosts) {
             let mac = host.map(|it| it.station.address).filter(|mac| named.contains(mac));
             let actions = mac
                 .into_iter()

@@ -4,6 +4,7 @@ use crate::MAX_VLAN;
 use ipnet::IpNet;
 use openflow::MacAddr;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
 
@@ -54,7 +55,7 @@ pub enum NoRouting {
     /// Two gateways serve the same addresses.
     #[error("the networks of the gateways {0} and {1} overlap")]
     Overlap(IpNet, IpNet),
-    /// Two routes, or a route and a gateway, have the same network.
+    /// A route is listed twice, or has the network of a gateway.
     #[error("{0} has two routes")]
     Twice(IpNet),
     /// No gateway reaches the next hop.
@@ -140,7 +141,7 @@ impl StaticRoute {
 }
 
 impl Routing {
-    /// Checks that every address has at most one way, and that every next hop can be reached.
+    /// Checks that no route is repeated or competes with a gateway, and that every next hop can be reached.
     pub fn check(&self) -> Result<(), NoRouting> {
         if self.gateways.len() > MAX_GATEWAYS || self.routes.len() > MAX_ROUTES {
             return Err(NoRouting::TooMany);
@@ -151,7 +152,13 @@ impl Routing {
             return Err(NoRouting::Overlap(pair[0], pair[1]));
         }
         let mut all: Vec<IpNet> = networks.iter().map(IpNet::trunc).collect();
-        all.extend(self.routes.iter().map(|route| route.to));
+        let mut routes = self.routes.clone();
+        routes.sort_unstable();
+        if let Some([route, _]) = routes.array_windows().find(|[one, next]| one == next) {
+            return Err(NoRouting::Twice(route.to));
+        }
+        routes.dedup_by_key(|route| route.to);
+        all.extend(routes.iter().map(|route| route.to));
         all.sort_unstable();
         if let Some(pair) = all.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(NoRouting::Twice(pair[0]));
@@ -180,17 +187,48 @@ impl Routing {
         &self.gateways[first..self.gateways.partition_point(|gateway| gateway.vlan <= vlan)]
     }
 
-    /// Returns the neighbour that takes packets for `address`, and the gateway in its network.
+    /// Returns a neighbour that takes packets for `address`, and the gateway in its network.
     pub fn next_hop(&self, address: IpAddr) -> Option<(IpAddr, Gateway)> {
-        let routes = self.routes.iter().filter(|route| route.to.contains(&address));
+        self.next_hops(address).next()
+    }
+
+    /// Returns all such neighbours.
+    pub(crate) fn next_hops(&self, address: IpAddr) -> impl Iterator<Item = (IpAddr, Gateway)> {
         let direct = self.gateway_of(address);
-        let is_nearer = |route: &&StaticRoute| {
-            direct.is_none_or(|it| it.address.prefix_len() < route.to.prefix_len())
+        let is_nearer = |to: &IpNet| {
+            to.contains(&address)
+                && direct.is_none_or(|it| it.address.prefix_len() < to.prefix_len())
         };
-        match routes.filter(is_nearer).max_by_key(|route| route.to.prefix_len()) {
-            Some(route) => self.hop_of(route),
-            None => Some((address, direct?)),
-        }
+        let best = self
+            .routes
+            .iter()
+            .map(|route| route.to)
+            .filter(is_nearer)
+            .max_by_key(IpNet::prefix_len);
+        let routers = self
+            .routes
+            .iter()
+            .filter(move |route| Some(route.to) == best)
+            .filter_map(|route| self.hop_of(route));
+        direct
+            .filter(|_| best.is_none())
+            .map(|gateway| (address, gateway))
+            .into_iter()
+            .chain(routers)
+    }
+
+    /// Returns the routes of each network.
+    pub(crate) fn by_network(&self) -> impl Iterator<Item = &[StaticRoute]> {
+        self.routes.chunk_by(|one, next| one.to == next.to)
+    }
+
+    /// Returns the VLAN and the address of each router that shares a network with another.
+    pub(crate) fn redundant_routers(&self) -> BTreeSet<(u16, IpAddr)> {
+        let routes = self.by_network().filter(|routes| routes.len() > 1).flatten();
+        routes
+            .filter_map(|route| self.hop_of(route))
+            .map(|(hop, gateway)| (gateway.vlan, hop))
+            .collect()
     }
 
     /// Returns the router of a route, and the gateway beside it.
@@ -203,7 +241,7 @@ impl Routing {
         })
     }
 
-    /// Returns each network with the VLAN that leads to it, and its router if it has one.
+    /// Returns each network with the VLAN that leads to it, and its router if it has one. It comes once for each router.
     pub(crate) fn networks(&self) -> impl Iterator<Item = (IpNet, u16, Option<IpAddr>)> {
         let behind = self
             .routes

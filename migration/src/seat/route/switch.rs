@@ -149,7 +149,13 @@ impl<A: App> Seat<A> {
         if desc.hw_desc.to_string().contains("Open vSwitch") {
             // Imitations have its name, and not its extensions.
             let is_genuine = desc.mfr_desc.to_string().contains("Nicira");
-            self.view.show(out, |status| status.is_open_vswitch = is_genuine);
+            let release = Vec::from_iter(
+                desc.sw_desc.to_string().split('.').map_while(|it| it.parse::<u32>().ok()),
+            );
+            let is_old = matches!(release[..], [2, ..16, ..]);
+            self.view.show(out, |status| {
+                (status.is_open_vswitch, status.lacks_port_translation) = (is_genuine, is_old)
+            });
             // It tells only who loses a role, which may not happen before it matters.
             self.roles.learn_role_status();
             self.show_guarantees(out);

@@ -60,7 +60,8 @@ impl Shared {
                     .without(&[key::IPV4_SRC.id(), key::IPV6_SRC.id()]),
             );
             all.backends.extend(it.backends.keys());
-            let of_udp = it.backends.keys().filter(|_| it.is_udp);
+            let of_udp =
+                it.backends.keys().filter(|_| it.is_udp && !switch.at.lacks_port_translation);
             all.direct.extend(of_udp.map(|ip| whole(it.to(*ip, it.backend_port))));
             all.watched.extend(
                 it.backends

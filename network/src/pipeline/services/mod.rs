@@ -1,6 +1,7 @@
 //! Compiles the [entries](crate::entries) of services for one switch.
 
 pub(crate) mod addresses;
+pub(crate) mod anchors;
 pub(crate) mod chains;
 pub(crate) mod groups;
 pub(crate) mod moves;

@@ -141,8 +141,9 @@ impl<'a> Checker<'a> {
         };
         for variant in &expectation.selector.variants {
             let [far_senders, far_receivers] = [0, 1].map(|side| self.without_host(variant, side));
-            let behind_routers =
-                far_senders.iter().filter_map(|it| Some((site.neighbour(*it)?, *it)));
+            let behind_routers = far_senders
+                .iter()
+                .flat_map(|it| site.neighbours(*it).into_iter().map(|router| (router, *it)));
             let senders = ends
                 .iter()
                 .copied()

@@ -89,7 +89,12 @@ impl Site<'_> {
                     }
                     all
                 }
-                (Some(host), _) => self.steered(search, from, (host, address), packets)?,
+                (Some(_), _) => {
+                    for host in host.map_or_else(|| self.neighbours(address), |host| vec![host]) {
+                        all.extend(self.steered(search, from, (host, address), packets)?);
+                    }
+                    all
+                }
                 _ if self.lacks_route(from.1, address) && routing.gateway_of(from.1).is_some() => {
                     stopped(format!("no route leads to {address}"))
                 }
@@ -106,18 +111,23 @@ impl Site<'_> {
             && routing.next_hop(destination).is_none()
     }
 
-    /// Returns the host that has an address, or the router that leads to it.
+    /// Returns the host that has an address, or a router that leads to it.
     pub(super) fn neighbour(&self, address: IpAddr) -> Option<&Host> {
-        let hop = self.policy.routing.next_hop(address).filter(|_| !address.is_multicast());
-        let is_it = |host: &&Host| {
-            hop.is_some_and(|(hop, it)| {
-                host.addresses.contains(&hop) && self.vlan_of(host) == Some(it.vlan)
-            })
-        };
-        self.hosts
-            .iter()
-            .find(is_it)
-            .or_else(|| self.hosts.iter().find(|host| host.addresses.contains(&address)))
+        self.neighbours(address).first().copied()
+    }
+
+    /// Returns that host, or all those routers.
+    pub(super) fn neighbours(&self, address: IpAddr) -> Vec<&Host> {
+        let hops = self.policy.routing.next_hops(address).filter(|_| !address.is_multicast());
+        let mut all = Vec::from_iter(hops.filter_map(|(hop, it)| {
+            self.hosts
+                .iter()
+                .find(|host| host.addresses.contains(&hop) && self.vlan_of(host) == Some(it.vlan))
+        }));
+        if all.is_empty() {
+            all.extend(self.hosts.iter().find(|host| host.addresses.contains(&address)));
+        }
+        all
     }
 
     /// The client's switch judges a packet with the virtual address, and then all judge it with that of its backend.
@@ -216,7 +226,12 @@ impl Site<'_> {
     fn resolutions(&self, from: End<'_>, to: End<'_>) -> Vec<(Cube, Way<'_>)> {
         let (mut all, is_routed) = (Vec::new(), self.is_routed(from, to));
         for (sender, receiver, is_reply) in [(from, to, false), (to, from, true)] {
-            let hop = self.policy.routing.next_hop(sender.1).filter(|_| is_routed);
+            let hop = self
+                .policy
+                .routing
+                .next_hops(sender.1)
+                .max_by_key(|(hop, _)| sender.0.addresses.contains(hop))
+                .filter(|_| is_routed);
             let packets = match hop
                 .map_or((sender.1, receiver.1), |(hop, it)| (hop, it.address.addr()))
             {
@@ -269,8 +284,8 @@ impl Site<'_> {
         let leads = |(host, address): End<'_>, vlan| {
             self.policy
                 .routing
-                .next_hop(address)
-                .is_some_and(|(hop, it)| host.addresses.contains(&hop) && it.vlan == vlan)
+                .next_hops(address)
+                .any(|(hop, it)| host.addresses.contains(&hop) && it.vlan == vlan)
         };
         if first != last && !(leads(from, first) && leads(to, last)) {
             return vec![Err(format!("no gateway routes from VLAN {first} to VLAN {last}"))];

@@ -1,0 +1,97 @@
+//! The gateway's router advertisements. A host keeps what it was told, so a network or an MTU that no longer holds is withdrawn.
+
+use super::calls::send;
+use crate::packet::ethernet::{Header, IPV6};
+use crate::packet::frames::USUAL_MTU;
+use crate::packet::ip::group_address;
+use crate::packet::membership::ALL_HOSTS;
+use crate::packet::resolution::router_advertisement;
+use crate::policy::gateways::GATEWAY_LINK_LOCAL;
+use crate::{Context, GATEWAY_MAC, Interface, Out};
+use ipnet::IpNet;
+use openflow::{Action, Message, PacketOut, PortNo};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The advertisements of one switch.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Advertisements {
+    /// The gateways, the ports and the digest of their VLANs at the last round, and when that is repeated.
+    inputs: (BTreeMap<u16, Interface>, Vec<PortNo>, u64),
+    repeat_at: Duration,
+    /// What each port has told with each tag.
+    told: BTreeMap<(PortNo, Option<u16>), Arc<Interface>>,
+    /// The withdrawals of the last round, and how often they are still sent.
+    withdrawals: (Vec<Message>, u8),
+}
+
+const ADVERTISE_EVERY: Duration = Duration::from_secs(200);
+/// `MAX_FINAL_RTR_ADVERTISEMENTS` (RFC 4861 §10).
+const WITHDRAWALS: u8 = 3;
+
+impl Advertisements {
+    /// Sends what is due by the `ports` with hosts. It is called once a second.
+    pub(super) fn send(&mut self, cx: &Context<'_>, ports: Vec<PortNo>, out: &mut dyn Out) {
+        let mut wanted = cx.setup.policy.interfaces.vlans.clone();
+        wanted.retain(|_, it| !it.advertised.is_empty());
+        let inputs = (wanted, ports, cx.vlans.digest());
+        if inputs != self.inputs || cx.now >= self.repeat_at {
+            inputs.0.keys().for_each(|vlan| advertise_by(cx, *vlan, &inputs.1, out));
+            (self.inputs, self.repeat_at) = (inputs, cx.now + ADVERTISE_EVERY);
+            self.withdrawals = (self.compare(cx), WITHDRAWALS);
+        }
+        if let (all, left @ 1..) = &mut self.withdrawals {
+            all.iter().for_each(|withdrawal| out.send(withdrawal));
+            *left -= 1;
+        }
+    }
+
+    /// Records what the ports tell now; returns the withdrawals of the rest. A port that is down gets its own when it is back.
+    fn compare(&mut self, cx: &Context<'_>) -> Vec<Message> {
+        let (wanted, ports, _) = &self.inputs;
+        self.told.retain(|(port, _), _| cx.ports.get(*port).is_some());
+        let before = Vec::from_iter(
+            self.told.extract_if(.., |(port, _), _| ports.binary_search(port).is_ok()),
+        );
+        for (vlan, interface) in wanted.iter().map(|(vlan, it)| (*vlan, Arc::new(it.clone()))) {
+            self.told.extend(ports.iter().filter_map(|&port| {
+                Some(((port, cx.vlans.leave(port, vlan)?), Arc::clone(&interface)))
+            }));
+        }
+        let withdrawal = |((port, tag), before): (_, Arc<Interface>)| {
+            let now = self.told.get(&(port, tag)).cloned().unwrap_or_default();
+            let [old, new] = [&before, &now]
+                .map(|it| BTreeSet::from_iter(it.advertised.iter().map(IpNet::trunc)));
+            let (gone, mtu) =
+                (&old - &new, (before.mtu.is_some() && now.mtu.is_none()).then_some(USUAL_MTU));
+            (!gone.is_empty() || mtu.is_some()).then(|| {
+                let frame = frame(tag, !new.is_empty(), mtu, (&gone, true));
+                Message::PacketOut(PacketOut::new([Action::output(port)], frame.into()))
+            })
+        };
+        before.into_iter().filter_map(withdrawal).collect()
+    }
+}
+
+pub(super) fn advertise_by(cx: &Context<'_>, vlan: u16, ports: &[PortNo], out: &mut dyn Out) {
+    if let Some(Interface { mtu, advertised }) = cx.setup.policy.interfaces.vlans.get(&vlan) {
+        send(cx, vlan, ports, frame(None, true, *mtu, (advertised, false)), out);
+    }
+}
+
+fn frame(
+    tag: Option<u16>,
+    is_router: bool,
+    mtu: Option<u16>,
+    networks: (&BTreeSet<IpNet>, bool),
+) -> Vec<u8> {
+    let header = Header {
+        dst: group_address(ALL_HOSTS[1]),
+        src: GATEWAY_MAC,
+        tag,
+        vlan: tag.unwrap_or(0),
+        ethertype: IPV6,
+    };
+    header.frame(&router_advertisement((GATEWAY_LINK_LOCAL, GATEWAY_MAC), is_router, mtu, networks))
+}
