@@ -20,6 +20,7 @@ mod record;
 mod run;
 mod scripts;
 mod steps;
+mod verdicts;
 mod witness;
 
 use clap::Parser;

@@ -4,6 +4,7 @@ use crate::engine::{self, MachineId};
 use crate::journal::violate;
 use crate::plan::SWITCHES;
 use crate::programs::{Seeker, Tickets};
+use crate::verdicts::Verdicts;
 use baton_node::config::Config;
 use baton_node::metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
@@ -26,6 +27,7 @@ pub(crate) struct Applied {
     digests: BTreeMap<u64, (MachineId, u64)>,
     /// By switch and token.
     pub(crate) owners: BTreeMap<(u64, u64), NewOwner>,
+    verdicts: Verdicts,
 }
 
 pub(crate) struct NewOwner {
@@ -50,6 +52,7 @@ impl Applied {
     /// Takes in that a restored cluster will use some indexes again.
     pub(crate) fn forget_digests(&mut self) {
         self.digests.clear();
+        self.verdicts = Verdicts::default();
     }
 
     fn compare(&mut self, state: &Ownership, index: u64) {
@@ -81,6 +84,7 @@ impl Api for Witness {
             applied.compare(state, revision.index);
         }
         applied.note_owners(state);
+        applied.verdicts.follow(state, revision.index);
         self.server.observe(state, change, revision);
     }
 
