@@ -5,6 +5,7 @@
 
 The release sets a site up, and is upgraded node by node, while its switches move between the releases in both directions.
 Then the switches lose everything, and the new nodes fill them again.
+Only the rise to level 5 changes flows: it adds some, and gives those with several paths another hash.
 Ends with one JSON object; exits 0 only if all is well.
 """
 
@@ -38,6 +39,8 @@ AGE_ERROR_S = 0.05
 # docs/network.md: "A switch that changes to reactive mode keeps the pipeline's two meters. No flow uses them then, and Baton does not restore them."
 PIPELINE_METERS = ("meter=47729 ", "meter=47730 ")
 STAGES_OF_RULES = re.compile("cookie=0xba02[1-5]")
+# Echoes in table 0, and the flows that take requests for a virtual address to the switch of their router.
+OF_FIFTH_LEVEL = re.compile(r"table=0,.*dl_dst=03:ba:70:00:00:0[12]|dl_src=02:ba:5e:00:00:02|table=226,.*reg14=0x[12]\b|table=224,.*reg15=0/0x20000000")
 
 
 def main() -> None:
@@ -76,20 +79,31 @@ def compare(trial: Trial, newest: str) -> Counter:
     # An owner of 0.4 keeps its flow for frames in transit when its switch gets a middlebox. The next owner removes it, in any release.
     move_all(trial.cluster)
     released, since = settled(trial.switches), time.monotonic()
-    upgrade(trial.cluster, newest)
-    await_tables(trial.switches, released, "the upgrade")
-    elapsed = time.monotonic() - since - AGE_ERROR_S
-    # A group or a meter that is deleted takes its flows with it, so their ages show that too.
-    rewritten = [flow for flow, age in ages(trial.switches).items() if age < elapsed]
-    assert not rewritten, f"the upgrade has rewritten {rewritten}"
+    upgrade(trial.cluster, newest, (1, 2))
+    await_tables(trial.switches, released, "the upgrade of two nodes")
+    assert not (rewritten := written_since(trial.switches, since)), f"the upgrade has rewritten {rewritten}"
+    upgrade(trial.cluster, newest, (3,))
+    await_newest_level(trial.cluster)
+    await_installed(trial.cluster)
+    raised = settled(trial.switches)
+    rehashed = lambda objects: {(*it[:2], re.sub(r"cookie=\w+(.*bundle_load\()(eth_src|symmetric_l4)(,\d+,hrw)", r"\1\3", it[2])) for it in objects}
+    changed = [it for it in rehashed(released) ^ rehashed(raised) if not OF_FIFTH_LEVEL.search(it[2])]
+    changed += [(switch, flow) for switch, flow in written_since(trial.switches, since) if (switch, "flows", flow) in released]
+    assert not changed, f"the new level has changed {changed}"
     for switch in trial.switches:
         for command in ("del-groups", "del-meters", "del-flows"):
             ofctl(command, switch)
-    used = {it for it in released if trial.file["forwarding"] == "switched" or not it[2].startswith(PIPELINE_METERS)}
+    used = {it for it in raised if trial.file["forwarding"] == "switched" or not it[2].startswith(PIPELINE_METERS)}
     await_tables(trial.switches, used, "the loss of all objects")
     if "chains" in trial.file["apps"]:
         remove_chains(trial)
     return Counter(["sites", trial.file["forwarding"], *trial.file["apps"], *(kind for _, kind, _ in released)])
+
+
+def written_since(switches: list[str], since: float) -> list[tuple[str, str]]:
+    """A group or a meter that is deleted takes its flows with it, so their ages show that too."""
+    elapsed = time.monotonic() - since - AGE_ERROR_S
+    return [flow for flow, age in ages(switches).items() if age < elapsed]
 
 
 def add_services(trial: Trial) -> None:
@@ -124,9 +138,9 @@ def move_all(cluster: Cluster) -> None:
     await_installed(cluster)
 
 
-def upgrade(cluster: Cluster, newest: str) -> None:
+def upgrade(cluster: Cluster, newest: str, nodes: tuple[int, ...]) -> None:
     cluster.baton = newest
-    for node in (1, 2, 3):
+    for node in nodes:
         cluster.processes[node].terminate()
         cluster.processes[node].wait()
         cluster.start_node(node)
@@ -136,7 +150,6 @@ def upgrade(cluster: Cluster, newest: str) -> None:
             for switch in cluster.switches():
                 cluster.ask("migrate", switch, "--to", str(to))
             await_installed(cluster)
-    await_newest_level(cluster)
     await_installed(cluster)
 
 
