@@ -12,7 +12,7 @@ use crate::packet::ethernet::{IPV4, IPV6};
 use crate::packet::ip::{TCP, UDP};
 use crate::policy::cube::Cube;
 use crate::policy::rules::numbered::{NumberedList, SETS};
-use crate::policy::rules::selector::{LATER, Variant};
+use crate::policy::rules::selector::{FRAGMENT, LATER, Variant};
 use crate::policy::rules::{ParsedRule, Verdict, digest};
 use openflow::nicira::CtFlags;
 use openflow::{Action, Dpid, FlowMod, Key, key, nxm};
@@ -42,7 +42,9 @@ pub(super) enum Routine {
 }
 
 /// FTP and TFTP, whose transfers take a second connection.
-const HELPERS: [(u8, Key<u16>, u16); 2] = [(TCP, key::TCP_DST, 21), (UDP, key::UDP_DST, 69)];
+const HELPERS: [(u8, Key<u16>, u16); 2] = [(TCP, key::TCP_DST, FTP), (UDP, key::UDP_DST, TFTP)];
+const FTP: u16 = 21;
+const TFTP: u16 = 69;
 
 impl RuleSections {
     /// Compiles the sections whose inputs have changed. A list that is not numbered has none.
@@ -80,6 +82,7 @@ impl RuleSections {
                     1,
                 );
                 add_commits(at, number, dpid, &mut compiler.flows);
+                add_untagging(at, number, &mut compiler.flows);
                 tallies::spare_relayed(at, &mut compiler.flows);
             }
             compiler.flows
@@ -164,6 +167,29 @@ fn members(at: Layout, list: u32, numbered: &NumberedList, is_stateful: bool) ->
         }
     }
     flows
+}
+
+/// Open vSwitch in user space runs no helper for IPv6 with a VLAN tag, so the tracker also gets such packets without it.
+fn add_untagging(at: Layout, list: u32, flows: &mut Flows) {
+    let tagged = Cube::any()
+        .with(key::ETH_TYPE, IPV6)
+        .with_masked(key::VLAN_VID, key::VLAN_PRESENT, key::VLAN_PRESENT)
+        .with_masked(nxm::IP_FRAG, 0, FRAGMENT);
+    flows.add(Routine::CommitWithHelper.flow(
+        at,
+        list,
+        2,
+        tagged.clone(),
+        clone([Action::PopVlan, at.run(Inner::Doubt)]),
+    ));
+    let replies = tagged.with(key::IP_PROTO, TCP).with(key::TCP_SRC, FTP);
+    flows.add(Routine::CommitRelated.flow(
+        at,
+        list,
+        1,
+        replies,
+        clone([Action::PopVlan, track(CtFlags::empty(), None, 0, Vec::new())]),
+    ));
 }
 
 fn add_commits(at: Layout, list: u32, dpid: Dpid, flows: &mut Flows) {

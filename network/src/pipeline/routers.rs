@@ -2,12 +2,13 @@
 
 use super::registers::{ARGUMENT, LIST};
 use super::{Flows, Inner, Layout, nicira};
+use crate::packet::ip::ethertype;
 use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
 use crate::{Directory, HostRecord, Routing};
 use ipnet::IpNet;
 use openflow::nicira::{Multipath, Subfield};
-use openflow::{Action, NiciraAction};
+use openflow::{Action, NiciraAction, key};
 
 /// `NX_HASH_FIELDS_NW_SRC` and `NX_HASH_FIELDS_NW_DST`, which give one address the same hash.
 pub(super) const BY_SOURCE: u16 = 4;
@@ -31,7 +32,7 @@ pub(super) fn known<'a>(
 pub(super) fn choose(
     at: Layout,
     fields: u16,
-    routers: &[&HostRecord],
+    (network, routers): (IpNet, &[&HostRecord]),
     then: impl Fn(&HostRecord) -> Vec<Action>,
     flows: &mut Flows,
 ) -> Option<Vec<Action>> {
@@ -39,13 +40,9 @@ pub(super) fn choose(
         return routers.first().map(|only| then(only));
     }
     let number = digest(&(fields, Vec::from_iter(routers.iter().map(|it| it.station)))) as u32;
+    let packets = Cube::any().with(key::ETH_TYPE, ethertype(network.addr())).with(LIST, number);
     for (router, slot) in routers.iter().zip(0..) {
-        flows.add(at.flow(
-            Inner::Choose,
-            1,
-            &Cube::any().with(LIST, number).with(ARGUMENT, slot),
-            then(router),
-        ));
+        flows.add(at.flow(Inner::Choose, 1, &packets.clone().with(ARGUMENT, slot), then(router)));
     }
     let hash = Multipath {
         fields,

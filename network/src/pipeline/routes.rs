@@ -87,7 +87,7 @@ pub(crate) fn compile(at: Layout, policy: &Policy, directory: &Directory) -> Sec
         let flow = match routers::choose(
             at,
             routers::BY_DESTINATION,
-            &routers,
+            (network, &routers),
             |it| send(it.station).collect(),
             &mut flows,
         ) {

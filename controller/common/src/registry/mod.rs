@@ -216,6 +216,16 @@ impl Registry {
         self.sessions.lock().get(&dpid).map(|session| session.shared.view(dpid))
     }
 
+    /// Returns a switch whose tracker may not translate ports alone, if this node has a session with one.
+    #[doc(hidden)]
+    pub fn without_port_translation(&self) -> Option<Dpid> {
+        self.sessions
+            .lock()
+            .iter()
+            .find(|(_, it)| it.shared.status().lacks_port_translation)
+            .map(|(dpid, _)| *dpid)
+    }
+
     /// Returns a switch's version, and whether it is Open vSwitch, if this node has a session with it.
     #[doc(hidden)]
     pub fn make_of(&self, dpid: Dpid) -> Option<(Version, bool)> {

@@ -9,6 +9,7 @@ use baton_node::cluster::query::{Peer, ask_each, peer_of};
 use baton_proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::{AlarmKind, AppWrite, Op, Ownership, Refusal, SERVICE_OBJECTS, Subject};
+use network::entries::Entry;
 use network::entries::Named;
 use network::pipeline::name_of;
 use openflow::Dpid;
@@ -165,6 +166,7 @@ impl Operations {
         let is_empty = network.switches.is_empty();
         let planned = services::plan(Arc::clone(service), network, &items, value.clone()).await;
         let planned = planned.map_err(Status::invalid_argument)?;
+        self.check_udp(planned.entries.values().map(|(_, entry)| &**entry))?;
         // A fault that is there already holds nothing back, and neither does a cluster that has no switch yet.
         if !planned.faults.is_empty() && !is_empty {
             let (mut network, _, items) = node.consensus.read(inputs);
@@ -183,6 +185,26 @@ impl Operations {
             }
         }
         Ok(Some(planned.entries.into_iter().map(|(name, (_, entry))| (name, entry)).collect()))
+    }
+
+    /// Refuses a new virtual address with UDP while some switch cannot tell its replies from a backend's own.
+    fn check_udp<'a>(&self, entries: impl Iterator<Item = &'a Entry>) -> Result<(), Status> {
+        let Some(old) = self.node.registry.without_port_translation() else { return Ok(()) };
+        let present = self.node.consensus.read(|state| Arc::clone(state.entries()));
+        for entry in entries {
+            if let Entry::Address(new) = entry
+                && new.is_udp
+                && !present
+                    .addresses()
+                    .any(|(_, it)| it.is_udp && (it.ip, it.port) == (new.ip, new.port))
+            {
+                return Err(Status::failed_precondition(format!(
+                    "the virtual address {} with UDP needs Open vSwitch 2.16 or later, and switch {old} is older; next: upgrade that switch",
+                    new.ip
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Adds to a service's state what the switches have counted for each backend of its virtual addresses.

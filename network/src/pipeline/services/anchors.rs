@@ -62,8 +62,8 @@ pub(crate) fn compile(switch: Switch<'_>, routing: &Routing, directory: &Directo
         ));
     }
     for (network, known) in routers::known(routing, directory) {
-        let actions =
-            routers::choose(at, routers::BY_SOURCE, &known, go_to, &mut flows).unwrap_or_else(stay);
+        let actions = routers::choose(at, routers::BY_SOURCE, (network, &known), go_to, &mut flows)
+            .unwrap_or_else(stay);
         flows.add(flow(
             WHICH_ROUTER,
             1 + u16::from(network.prefix_len()),
