@@ -2,6 +2,7 @@
 
 mod directory;
 mod floods;
+mod liveness;
 mod network;
 mod networks;
 mod paths;
@@ -33,6 +34,11 @@ enum Command {
 impl Out for Vec<Command> {
     fn send(&mut self, message: &Message) {
         self.push(Command::Send(message.clone()));
+    }
+
+    fn request(&mut self, message: &Message) -> Option<openflow::Xid> {
+        self.send(message);
+        Some(openflow::Xid(1))
     }
 
     fn tell(&mut self, event: AppEvent) {
@@ -94,6 +100,7 @@ struct Bench {
     now: Duration,
     keys: Keyring,
     vlans: Vlans,
+    setup: declared::Setup,
 }
 
 const SELF: u64 = 1;
@@ -105,7 +112,8 @@ impl Bench {
         let (app, topology) = (Forwarding::new(0), Topology::default());
         let keys = Keyring::new(Signer(1), key(1));
         let (directory, now, vlans) = (None, Duration::ZERO, Vlans::default());
-        let mut bench = Self { app, ports, topology, directory, probed: false, now, keys, vlans };
+        let (probed, setup) = Default::default();
+        let mut bench = Self { app, ports, topology, directory, probed, now, keys, vlans, setup };
         bench.call(|app, cx, out| app.owned(cx, out));
         bench
     }
@@ -127,20 +135,10 @@ impl Bench {
         &mut self,
         what: impl FnOnce(&mut Forwarding, &Context<'_>, &mut dyn Out),
     ) -> Vec<Command> {
-        let Self { ports, topology, directory, probed, now, keys, vlans, .. } = self;
+        let Self { ports, topology, directory, probed, now, keys, vlans, setup, .. } = self;
         let (dpid, now, probed) = (Dpid(SELF), *now, *probed);
         let directory = directory.as_ref();
-        let cx = Context {
-            dpid,
-            now,
-            ports,
-            probed,
-            topology,
-            directory,
-            vlans,
-            setup: declared::Setup::none(),
-            keys,
-        };
+        let cx = Context { dpid, now, ports, probed, topology, directory, vlans, setup, keys };
         let mut out = Vec::new();
         what(&mut self.app, &cx, &mut out);
         out

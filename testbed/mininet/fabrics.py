@@ -14,10 +14,11 @@ import argparse
 import json
 import random
 import time
+from functools import partial
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, Clos, Net, Ping, lost, sent, set_link
+from harness import LONG_LEASES, Clos, Net, Ping, lost, sent, set_link, sh
 from mininet.topo import Topo
 from mininet.topolib import TorusTopo
 
@@ -64,6 +65,7 @@ def try_out(topo, options):
         result = {
             "cut_ms": [cut(net, learnt) for _ in range(options.cuts)],
             "cut_of_a_connection_ms": [cut(net, connected) for _ in range(options.cuts)],
+            "silent_ms": [cut(net, learnt, partial(set_silently, ends=1 + n % 2)) for n in range(options.cuts)],
             **fail_at_random(net, [learnt, connected], options),
         }
         whole(net)
@@ -93,7 +95,12 @@ def whole(net):
     wait_until("all pairs", all_reached)
 
 
-def cut(net, pair):
+def set_silently(link, state, ends):
+    """Stops or resumes what leaves by one end of a link or by both. The ports stay up."""
+    sh(*(f"tc qdisc add dev {it} root pfifo limit 0" if state == "down" else f"tc qdisc del dev {it} root" for it in (link.intf1, link.intf2)[:ends]))
+
+
+def cut(net, pair, set_link=set_link):
     """Cuts a link that the pings of a pair take, and returns for how many milliseconds they are lost."""
     settle(net)
     link = net.busiest([pair])

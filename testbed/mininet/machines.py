@@ -22,8 +22,8 @@ def address(node):
 
 
 class Machines(Cluster):
-    def __init__(self):
-        super().__init__(len(NODES), REACTIVE)
+    def __init__(self, extra=REACTIVE):
+        super().__init__(len(NODES), extra)
         self.admin = ",".join(f"{address(node)}:{PORTS['admin']}" for node in NODES)
         sh("sysctl -qw net.ipv4.ip_forward=1", "nft add table ip faults")
         # The sender would notice a drop on its own machine.

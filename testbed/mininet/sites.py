@@ -4,7 +4,7 @@
     sudo python3 testbed/mininet/sites.py [--first SEED] [--sites 200] [--kernel]
 
 A seed chooses a topology, bonds, a segment, VLANs, rules, gateways, MTUs and services. In each round the file is edited and applied,
-hosts and switches move, a cable may be cut, and random frames are sent once. Ends with one JSON object; exits 0 only if all is well.
+hosts and switches move, a cable may be cut or fail silently, a switch may be dead for a while, and random frames are sent once. Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, waits): --sites 3
@@ -26,7 +26,7 @@ from urllib.parse import urlencode
 import frames
 import sandbox
 from baton import Failure, wait_until
-from harness import LONG_LEASES, running_cluster, say, vsctl
+from harness import LONG_LEASES, running_cluster, say, sh, vsctl
 from reference import GATEWAY_MAC, SERVICE_MAC, Frame, Host, Site, port_name
 
 ROUNDS, FRAMES = 4, 50
@@ -45,6 +45,7 @@ CLASSES = ["tcp,tp_dst=80", "tcp6,tp_dst=22", "tcp6", "udp", "udp6", "udp,nw_dst
 SEGMENT, MEMBER = ("s9", 1), 50
 # Why the pages of the services say that a section is refused.
 REFUSALS = {"chains": "no cable that leads", "moves": "would leave the rules", "schedules": "need leaves and spines"}
+SILENT_FAULTS = "silent links", "one-way links", "dead switches"
 ARRIVAL_LIMIT_S, QUIET_S = 10, 0.1
 # After this time, Open vSwitch in user space sends a fragment that it could not reassemble wherever its next tracked packet goes.
 REASSEMBLY_S = 15
@@ -70,7 +71,7 @@ def main():
             trial.take_down()
         say(f"site {seed} agrees with the model")
     kinds = ("delivered", "denied", "flooded", "tagged", "fragmented", "ipv6")
-    kinds += ("translated", "chained", "to a group", "errors", "above the MTU", "cuts", "from a bond", "from a segment", *REFUSALS) * (options.sites >= 50)
+    kinds += ("translated", "chained", "to a group", "errors", "above the MTU", "cuts", *SILENT_FAULTS, "from a bond", "from a segment", *REFUSALS) * (options.sites >= 50)
     assert options.sites == 1 or all(counts[kind] for kind in kinds), f"some kinds of frames were never tried: {counts}"
     print(json.dumps(dict(sorted(counts.items()))), flush=True)
 
@@ -80,6 +81,8 @@ class Trial:
 
     def __init__(self, chance, cluster, counts, datapath="netdev"):
         self.chance, self.cluster, self.counts, self.datapath = chance, cluster, counts, datapath
+        # Its own generator leaves the other draws of a seed as they are.
+        self.fate, self.muted = random.Random(str(chance.getstate())), []
         self.is_plain = chance.random() < 0.2
         self.numbers, self.asked, self.sent, self.sent_at = itertools.count(1), {}, {}, {}
         self.switches = [f"s{n}" for n in range(1, chance.randint(1, 5) + 1)]
@@ -110,7 +113,9 @@ class Trial:
             self.cut_a_cable()
             self.announce()
             self.add_services()
+            self.fail_silently()
             self.try_frames()
+            self.unmute()
         wait_until("health", self.cluster.is_healthy)
         self.counts["sites"] += 1
 
@@ -160,6 +165,34 @@ class Trial:
             wait_until("the cut", is_gone)
             self.await_links()
             self.counts["cuts"] += 1
+
+    def fail_silently(self):
+        """Stops a cable or a switch while all ports stay up. A cable that the site can do without stays so for this round."""
+        cables = [it for it in self.cables if it != self.cut]
+        if self.is_plain or not cables or SEGMENT in self.edges or self.fate.random() < 0.6:
+            return
+        kind, cable = self.fate.choice(SILENT_FAULTS), self.fate.choice([it for it in self.spares if it != self.cut] or cables)
+        end = self.fate.choice(cable)
+        failed = [it for it in cables if it == cable or (kind == "dead switches" and end[0] in (it[0][0], it[1][0]))]
+        self.muted = [end] if kind == "one-way links" else [end for it in failed for end in it]
+        sh(*(f"tc qdisc add dev {port_name(it)} root pfifo limit 0" for it in self.muted))
+        if kind == "dead switches":
+            # Another list keeps the flows, which an empty one would not.
+            targets = vsctl("get-controller", end[0]).split()
+            vsctl("set-controller", end[0], "tcp:127.0.0.1:1")
+        wait_until("the silent links", lambda: {it["from_port"] for it in self.get("links")["down"] if it["silent"]} == {it[0][1] for it in failed})
+        if kind == "dead switches":
+            vsctl("set-controller", end[0], *targets)
+            wait_until("every session", lambda: all(len(it["connected"]) == 3 for it in self.get("switches")["switches"]))
+        if kind == "dead switches" or cable not in self.spares:
+            self.unmute()
+            self.announce()
+        self.counts[kind] += 1
+
+    def unmute(self):
+        while self.muted:
+            sh(f"tc qdisc del dev {port_name(self.muted.pop())} root")
+        self.await_links()
 
     def add_services(self):
         """Draws the section of each service anew. One that is refused for a listed reason is left out."""

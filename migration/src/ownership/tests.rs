@@ -9,6 +9,7 @@ mod group;
 mod interference;
 mod level;
 mod membership;
+mod outages;
 mod peers;
 mod placement;
 mod ports;

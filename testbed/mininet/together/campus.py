@@ -1,8 +1,9 @@
 """A network from a line of text, whose hosts have addresses of both families in their VLANs."""
 
 import socket
+from concurrent.futures import ThreadPoolExecutor
 
-from baton import wait_until
+from baton import checksum_in_software, wait_until
 from demos.site import Site, inside, spawn
 from harness import vsctl
 from mininet.topo import Topo
@@ -86,6 +87,12 @@ def run(host, *commands):
     for command in commands:
         _, errors, code = host.pexec(command)
         assert code == 0, f"{command}: {errors}"
+
+
+def compute_checksums(host, *interfaces):
+    """Open vSwitch in user space does not fill in what a host leaves to hardware."""
+    with ThreadPoolExecutor(1) as visitor:
+        list(visitor.map(lambda interface: checksum_in_software(host.pid, interface), interfaces))
 
 
 def receive(end, limit_s=LIMIT_S):

@@ -137,6 +137,11 @@ impl Scripted {
         self.settle();
     }
 
+    /// Does the same with numbered lists, as a node of cluster level 5 does.
+    pub fn edit_policy(&mut self, change: PolicyChange) {
+        self.change_policy(self.log.policy().number(change));
+    }
+
     /// Replaces all that is declared. The target's revision must be a new one.
     pub fn declare(&mut self, target: Target) {
         let target = Arc::new(target);
@@ -362,7 +367,12 @@ impl Scripted {
     fn arrive_at_switch(&mut self, node: NodeId, bytes: &Bytes) {
         let Some(Ok(frame)) = Frames::of(bytes.clone()).next() else { return };
         let (by, mut out) = (ConnectionId(node.0), Vec::new());
-        match &frame.message {
+        let message = if let Message::BundleAdd(add) = &frame.message {
+            &*add.message
+        } else {
+            &frame.message
+        };
+        match message {
             Message::FlowMod(flow) if (self.refuses)(flow) => {
                 let data = bytes.slice(..bytes.len().min(ErrorMessage::MAX_QUOTE));
                 let message =
@@ -371,7 +381,12 @@ impl Scripted {
             }
             _ => self.switch.handle(by, bytes, Duration::from_micros(self.now), &mut out),
         }
-        if let Message::FlowMod(_) | Message::GroupMod(_) | Message::MeterMod(_) = frame.message {
+        if let Message::FlowMod(_)
+        | Message::GroupMod(_)
+        | Message::MeterMod(_)
+        | Message::BundleAdd(_)
+        | Message::BundleControl(_) = frame.message
+        {
             let flows = if self.records_flows { self.switch.flows().to_vec() } else { Vec::new() };
             let is_refused = first_error(&out).is_some();
             self.writes.push(Write { message: frame.message, is_refused, flows });

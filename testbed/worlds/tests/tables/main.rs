@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod declared;
+mod edits;
 mod pipeline;
 mod reactive;
 mod repairs;

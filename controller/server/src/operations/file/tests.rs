@@ -151,3 +151,24 @@ fn the_files_in_the_manual_are_read() {
         assert_eq!(files.len(), 1);
     }
 }
+
+#[test]
+fn ranges_and_merged_maps_declare_what_they_stand_for() {
+    let short = "
+switches:
+  1: &a { ports: ['port=1-2,trunks=10-12,20'] }
+  2: &b { <<: *a, rules: [{ deny: { tcp: 23 }, name: 'no telnet', log: yes }] }
+  3: { <<: [*b], default: deny }";
+    let (ports, rules) = (
+        "ports: ['port=1,trunks=10,11,12,20', 'port=2,trunks=10,11,12,20']",
+        "rules: [deny: 'tcp=23,name=no-telnet,log=yes']",
+    );
+    let long = format!(
+        "switches: {{ 1: {{ {ports} }}, 2: {{ {ports}, {rules} }}, 3: {{ {ports}, {rules}, default: deny }} }}"
+    );
+    assert_eq!(super::parse(short).unwrap(), super::parse(&long).unwrap());
+    let error = parse(&short.replace("default", "defualt")).unwrap_err();
+    assert!(error.contains("defualt") && !error.contains(" at line"), "{error}");
+    let error = parse("switches: { 1: { ports: ['port=1-4000,trunks=1-4000'] } }").unwrap_err();
+    assert!(error.contains("which is the maximum"), "{error}");
+}

@@ -1,0 +1,57 @@
+//! Cables that are down.
+
+use super::*;
+
+const FAR: Dpid = Dpid(8);
+
+fn linked(level: Level) -> (Replica, [Link; 2]) {
+    let (mut replica, both) = (Replica::with_nodes(&[S]), [link(W, FAR), link(W, FAR).reversed()]);
+    replica.apply(Op::Raise(level)).unwrap();
+    replica.connect(S, W);
+    replica.connect(S, FAR);
+    tell(&mut replica, &both, &[]);
+    (replica, both)
+}
+
+/// Returns how many directions are up, how many cables are down, and how many ports are closed.
+fn tell(replica: &mut Replica, up: &[Link], down: &[Link]) -> [usize; 3] {
+    replica.apply(Op::Links(LinkChange { up: up.to_vec(), down: down.to_vec() })).unwrap();
+    assert_eq!(Ownership::from_bytes(&replica.0.to_bytes().unwrap()).as_ref(), Ok(&replica.0));
+    [replica.0.links().len(), replica.0.outages().len(), replica.0.closed_links().count()]
+}
+
+#[test]
+fn a_lost_cable_is_kept_from_the_fifth_level_on() {
+    for (level, kept) in [(Level::FOURTH, 0), (Level::FIFTH, 1)] {
+        let (mut replica, both) = linked(level);
+        assert_eq!(tell(&mut replica, &[], &both), [0, kept, 0]);
+        assert_eq!(tell(&mut replica, &both[..1], &[]), [1, 0, 0]);
+    }
+}
+
+#[test]
+fn a_failed_cable_returns_only_when_both_ends_hear_each_other() {
+    let (mut replica, [there, back]) = linked(Level::FIFTH);
+    replica.apply(Op::FailLinks(vec![there])).unwrap();
+    assert_eq!(tell(&mut replica, &[back, back], &[]), [0, 1, 2]);
+    assert!(replica.0.knows_link(back, true) && !replica.0.knows_link(there, true));
+    assert_eq!(tell(&mut replica, &[there], &[]), [2, 0, 0]);
+}
+
+#[test]
+fn a_closed_port_opens_when_it_goes_down_or_gets_another_neighbour() {
+    let (mut replica, [there, back]) = linked(Level::FIFTH);
+    replica.apply(Op::FailLinks(vec![there])).unwrap();
+    tell(&mut replica, &[], &[there]);
+    assert_eq!(Vec::from_iter(replica.0.closed_links()), [back]);
+    assert_eq!(tell(&mut replica, &[Link { from_port: PortNo(99), ..back }], &[]), [1, 0, 0]);
+}
+
+#[test]
+fn an_outage_goes_with_its_switch() {
+    let (mut replica, _) = linked(Level::FIFTH);
+    replica.disconnect(S, FAR);
+    assert_eq!(tell(&mut replica, &[], &[]), [0, 1, 0]);
+    replica.apply(Op::Forget { dpid: FAR, reason: String::new() }).unwrap();
+    assert_eq!(tell(&mut replica, &[], &[]), [0, 0, 0]);
+}

@@ -1,0 +1,116 @@
+//! Which cables an owner declares failed. The switch's port 1 has a cable to switch 2.
+
+use super::*;
+use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST, source_address};
+use openflow::{MultipartReply, MultipartReplyBody, PortStats, Xid};
+use std::sync::Arc;
+
+/// What the cable and the switch do with an echo request, and with a request for the counter.
+#[derive(Clone, Copy)]
+struct Cable {
+    echoes: bool,
+    counts_packets: bool,
+    replies: bool,
+}
+
+const SOUND: Cable = Cable { echoes: true, counts_packets: true, replies: true };
+const DEAD: Cable = Cable { echoes: false, counts_packets: false, replies: true };
+const TICK: Duration = Duration::from_millis(100);
+
+fn counters(rx_packets: u64) -> PortStats {
+    PortStats {
+        port_no: PortNo(1),
+        duration_sec: 0,
+        duration_nsec: 0,
+        rx_packets,
+        tx_packets: 0,
+        rx_bytes: 0,
+        tx_bytes: 0,
+        rx_dropped: 0,
+        tx_dropped: 0,
+        rx_errors: 0,
+        tx_errors: 0,
+        properties: Vec::new(),
+    }
+}
+
+fn incoming() -> Link {
+    link(2, 7, SELF, 1)
+}
+
+fn owner(unattended: &[u64]) -> Bench {
+    let policy = Arc::new(Policy { mode: Mode::Switched, ..Policy::default() });
+    let setup =
+        declared::Setup { policy, has_pipeline: true, has_fifth_level: true, ..Default::default() };
+    let topology = Topology::with_segments([incoming(), incoming().reversed()], [])
+        .with_unattended(unattended.iter().copied().map(Dpid).collect())
+        .with_spares([(Dpid(2), [].into())].into());
+    let mut bench = Bench { setup, topology, ..Bench::standby(true, HOLD_DOWN) };
+    assert_eq!(failure(&mut bench, SOUND, 50), None);
+    bench
+}
+
+/// Runs so many ticks; returns after how many the cable was declared failed.
+fn failure(bench: &mut Bench, cable: Cable, ticks: u32) -> Option<u32> {
+    (1..=ticks).find(|_| {
+        bench.pass(TICK);
+        let commands = bench.tick();
+        for command in &commands {
+            match command {
+                Command::Send(Message::PacketOut(it))
+                    if cable.echoes && it.data.starts_with(&ECHO_REQUEST.0) =>
+                {
+                    let echo =
+                        [&ECHO_REPLY.0, &source_address(Dpid(2), PortNo(7)).0, &it.data[12..]]
+                            .concat();
+                    bench.call(|app, cx, out| app.packet_in(cx, &packet_in(1, echo.into()), out));
+                }
+                Command::Send(Message::MultipartRequest(_)) if cable.replies => {
+                    let rx_packets = u64::from(cable.counts_packets) * bench.now.as_millis() as u64;
+                    let body = MultipartReplyBody::PortStats(vec![counters(rx_packets)]);
+                    assert!(bench.app.reply(
+                        Xid(1),
+                        &Message::MultipartReply(MultipartReply::new(body)),
+                        bench.now
+                    ));
+                }
+                _ => {}
+            }
+        }
+        commands.contains(&Command::Tell(AppEvent::LinkFailed(incoming())))
+    })
+}
+
+#[test]
+fn a_cable_fails_when_its_port_has_received_nothing_for_a_second() {
+    let ticks = failure(&mut owner(&[]), DEAD, 100).unwrap();
+    assert!((10..=22).contains(&ticks), "{ticks}");
+}
+
+#[test]
+fn a_full_link_a_silent_switch_and_a_stalled_node_fail_no_cable() {
+    assert_eq!(failure(&mut owner(&[]), Cable { echoes: false, ..SOUND }, 300), None);
+    assert_eq!(failure(&mut owner(&[]), Cable { replies: false, ..DEAD }, 300), None);
+    let mut stalled = owner(&[]);
+    for _ in 0..5 {
+        stalled.pass(20 * TICK);
+        assert_eq!(failure(&mut stalled, DEAD, 1), None);
+    }
+}
+
+#[test]
+fn the_way_to_a_switch_without_a_controller_needs_echoes() {
+    assert!(failure(&mut owner(&[2]), Cable { echoes: false, ..SOUND }, 25).is_some());
+}
+
+#[test]
+fn a_port_that_is_no_longer_live_fails_its_cable_at_once() {
+    let mut bench = owner(&[]);
+    let status = PortStatus {
+        reason: PortReason::MODIFY,
+        port: Port { state: PortState::empty(), ..port(1, true) },
+    };
+    bench.ports.update(&status, bench.now);
+    let commands = bench.call(|app, cx, out| app.port_status(cx, &status, out));
+    assert!(commands.contains(&Command::Tell(AppEvent::LinkFailed(incoming()))));
+}

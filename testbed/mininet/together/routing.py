@@ -1,0 +1,135 @@
+"""Several paths and routers, and what the gateway does when addresses change."""
+
+import errno
+import itertools
+import json
+import socket
+import time
+
+from baton import wait_until
+from demos.site import paced
+from harness import sent
+
+from together.campus import Campus, carries, receive, run
+
+
+def spines(_):
+    """256 routed pairs spread over four spines."""
+    with Campus("h1-s5 h2-s6 " + " ".join(f"s5-s{n} s6-s{n}" for n in range(1, 5)), h1=10, h2=20) as net:
+        numbers, links = range(16, 32), [it for it in net.cables() if it.intf1.node.name == "s5"]
+        run(net["h1"], *(f"ip address add 10.0.10.{n}/24 dev h1-eth0" for n in numbers))
+        run(net["h2"], "sysctl -qw net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.default.rp_filter=0")
+        for n in numbers:
+            run(net["h2"], f"ip link add v{n} up link h2-eth0 address 02:00:00:00:01:{n:02x} type macvlan", f"ip address add 10.0.20.{n}/32 dev v{n}")
+            net.await_pings("h1", f"10.0.20.{n}")
+        with net.socket("h2", "") as far:
+            far.bind(("", 6000))
+            before = list(map(sent, links))
+            for source, target in itertools.product(numbers, repeat=2):
+                with net.socket("h1", "") as near:
+                    near.bind((f"10.0.10.{source}", 6000))
+                    for _ in range(10):
+                        near.sendto(b"x", (f"10.0.20.{target}", 6000))
+                    assert all(receive(far) for _ in range(10))
+        loads = [sent(link) - count for link, count in zip(links, before)]
+    shares = [round(it / sum(loads), 2) for it in loads]
+    assert all(0.15 <= it <= 0.35 for it in shares), shares
+    return shares
+
+
+def uplinks(_):
+    """Two routers share the default route. Clients reach a virtual address by either, and one router takes over from the other."""
+    with Campus("h1-s1 h2-s2 h3-s3 s1-s2 s1-s3 h4-h2 h4-h3", "addresses", h1=10, h2=20, h3=30) as net:
+        clients = [f"192.0.2.{n}" for n in range(1, 9)]
+        for name in "h2", "h3", "h4":
+            run(net[name], "sysctl -qw net.ipv4.ip_forward=1 " + " ".join(f"net.ipv4.conf.{it}.rp_filter=0" for it in ("all", *net[name].intfNames())))
+        for n in 2, 3:
+            run(net["h4"], f"ip address add 172.16.{n}.4/24 dev h4-eth{n - 2}")
+            run(net[f"h{n}"], f"ip address add 172.16.{n}.1/24 dev h{n}-eth1", f"ip route add 192.0.2.0/24 via 172.16.{n}.4")
+        run(net["h4"], *(f"ip address add {it}/32 dev lo" for it in clients), "ip route add default via 172.16.3.1")
+        forwarded = lambda: [int(net["h4"].cmd(f"cat /sys/class/net/h4-eth{n}/statistics/rx_packets")) for n in (0, 1)]
+        web = {"address": "10.9.9.9:80", "backends": ["10.0.10.1"], "check": False}
+        routes = [{"to": "default", "via": via} for via in ("10.0.20.2", "10.0.30.3")]
+        rules = {"rules": [{"allow": {"tcp": 80}}, {"allow": {"proto": "icmp"}}], "stateful": True, "default": "deny"}
+        for sections in {"routes": routes[:1]}, {"routes": routes}, rules:
+            net.declare(apps={"addresses": {"web": web}}, **sections)
+            before = forwarded()
+            for client in clients:
+                run(net["h4"], f"ip route replace default via 172.16.3.1 src {client}")
+                near, far = net.connect("h4", "h1", "10.9.9.9")
+                assert carries(near, far, 10_000) and carries(far, near, 10_000)
+            is_used = [now - then > 10 for now, then in zip(forwarded(), before)]
+            assert is_used == [True, len(net.file["routes"]) == 2], (before, forwarded())
+        run(net["h2"], "sysctl -qw net.ipv4.ip_forward=0", "ip address flush dev h2-eth0")
+        began = time.monotonic()
+        net.await_pings("h1", *clients)
+        return {"failover_s": round(time.monotonic() - began, 1)}
+
+
+def neighbours(_):
+    """The gateway follows an address that moves unannounced, serves others during a sweep, answers long pings, and withdraws what it has advertised."""
+    with Campus("h1-s1 h2-s2 h3-s2 h4-s1 s1-s2", h1=10, h2=20, h3=20, h4=10) as net:
+        run(net["h2"], "ip address add 10.0.20.99/24 dev h2-eth0")
+        net.await_pings("h1", "10.0.20.99")
+        run(net["h2"], "ip address del 10.0.20.99/24 dev h2-eth0")
+        run(net["h3"], "ip address add 10.0.20.99/24 dev h3-eth0", "ip address add 10.0.20.98/24 dev h3-eth0")
+        began = time.monotonic()
+        wait_until("the address at its new host", lambda: net.pings("h1", "10.0.20.99"), 15)
+        moved_s, gateways = time.monotonic() - began, net.file["gateways"]
+        assert all(net.pings("h1", it, "-s 4000 -W 5") == 1 for it in ("10.0.10.254", "fd00:10::254"))
+        net.declare(gateways=[*gateways, {"vlan": 30, "address": "10.30.0.1/16"}], rules=[{"allow": "all"}], stateful=True)
+        assert all(net.pings("h1", it, "-s 4000 -W 5") == 1 for it in ("10.0.10.254", "fd00:10::254"))
+        with net.socket("h4", "") as sweeper:
+            for n in paced(range(1_500), 1_500):
+                sweeper.sendto(b"", (f"10.30.{1 + n // 200}.{1 + n % 200}", 9))
+        assert net.pings("h1", "10.0.20.98", "-W 10") == 1
+
+        def await_told(prefix, mtu):
+            def is_told():
+                addresses = json.loads(net["h1"].cmd("ip -j -6 address show dev h1-eth0"))[0]["addr_info"]
+                preferred = [it["local"][:6] for it in addresses if it.get("dynamic") and not it.get("deprecated")]
+                return (preferred, int(net["h1"].cmd("cat /proc/sys/net/ipv6/conf/h1-eth0/mtu"))) == ([prefix], mtu)
+
+            wait_until(f"only {prefix} with an MTU of {mtu}", is_told)
+
+        advertised = lambda vlan, prefix, **more: {"vlan": vlan, "address": f"{prefix}::1/64", "advertise": True, **more}
+        for prefix, mtu in ("fd01:a", 1400), ("fd01:b", 1300):
+            net.declare(gateways=[advertised(10, prefix, mtu=mtu), advertised(20, "fd01:c")])
+            await_told(prefix, mtu)
+        net.declare(switches={"s1": {"ports": ["port=1-2,tag=20"]}})
+        await_told("fd01:c", 1500)
+    return {"moved_s": round(moved_s, 1)}
+
+
+def transfers(_):
+    """FTP and TFTP open their data connections, and nothing else."""
+    with Campus("h1-s1 h2-s2 s1-s2", h1=10, h2=20) as net:
+        net.declare(rules=[{"allow": {"vlan": 10, "tcp": "ftp", "udp": "tftp"}}], stateful=True, default="deny")
+        # They name the ports 30721 and 30722.
+        dialogues = [
+            (b"PASV", b"227 Entering Passive Mode (10,0,20,2,120,1)", b"PORT 10,0,10,1,120,2"),
+            (b"EPSV", b"229 Entering Extended Passive Mode (|||30721|)", b"EPRT |2|fd00:10::1|30722|"),
+        ]
+        for own, address, (ask, answer, offer) in zip(net.addresses("h1"), net.addresses("h2"), dialogues):
+            client, server = net.connect("h1", "h2", address, 21)
+            for line in b"220 ready", b"NOOP", b"200 fine", ask, answer, offer:
+                sender, receiver = (server, client) if line[:1].isdigit() else (client, server)
+                assert sender.send(line + b"\r\n") and receive(receiver)
+                if line in (answer, offer):
+                    near, far = net.connect("h1", "h2", address, 30721) if line == answer else net.connect("h2", "h1", own, 30722)
+                    assert carries(near, far, 50_000) and carries(far, near, 50_000)
+        with net.socket("h1", "", socket.SOCK_STREAM) as other:
+            other.settimeout(0.5)
+            assert other.connect_ex(("10.0.20.2", 30723)) == errno.EAGAIN, "no reset may come back"
+        for address in net.addresses("h2"):
+            with net.socket("h1", address) as near, net.socket("h2", address) as listener, net.socket("h2", address) as far:
+                listener.bind(("", 69))
+                near.sendto(b"\0\1file\0octet\0", (address, 69))
+                far.connect(listener.recvfrom(99)[1])
+                for block in range(1, 4):
+                    far.send(bytes([0, 3, 0, block]) + bytes(512))
+                    near.sendto(bytes([0, 4, 0, block]), near.recvfrom(999)[1])
+                    assert receive(far)
+
+
+PARTS = spines, uplinks, neighbours, transfers
