@@ -129,6 +129,8 @@ fn used() -> Metrics {
     }]);
     metrics.nodes_needed(2);
     metrics.traffic(vec![(Dpid(0xa), counts)]);
+    metrics.rules(&[(("no-telnet".to_owned(), Dpid(0xa), false), [2, 120])].into());
+    metrics.links(migration::NodeId(1), &with_failed_link());
     metrics.peer_dropped();
     metrics.committed(0.003);
     metrics.migration_finished(&migration(State::Done));
@@ -208,6 +210,26 @@ fn names_types_and_labels_are_an_interface() {
     let exposition = without_buckets(&used().exposition());
     let expected = include_str!("exposition.txt");
     assert_eq!(exposition, expected, "\n{exposition}");
+}
+
+/// Returns two switches with two cables, of which one has failed. Node 1 owns both.
+fn with_failed_link() -> Ownership {
+    use migration::ownership::{Command, Level, Link, LinkChange, Op};
+    let (node, mut state, [from, to]) =
+        (migration::NodeId(1), Ownership::default(), [Dpid(0xa), Dpid(0xb)]);
+    let links =
+        [2, 3].map(|port| Link { from, from_port: PortNo(port), to, to_port: PortNo(port) });
+    let up = [from, to].map(|dpid| (dpid, openflow::GenerationId::UNDEFINED).into()).into();
+    for op in [
+        Op::Raise(Level::NEWEST),
+        Op::Register { node, boot: 1, addresses: Default::default() },
+        Op::Connected { node, boot: 1, up, down: vec![] },
+        Op::Links(LinkChange { up: links.into(), down: vec![] }),
+        Op::FailLinks(vec![links[1]]),
+    ] {
+        state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
+    }
+    state
 }
 
 /// Returns the lines that are not comments.
