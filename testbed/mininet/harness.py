@@ -27,9 +27,11 @@ REACTIVE = '[openflow]\nforwarding = "reactive"\n'
 class Net(Mininet):
     """A network with three nodes, whose configuration ends with `extra`. It runs for the length of a `with` block."""
 
+    NODES = 3
+
     def __init__(self, topo, extra="", wait_for_hosts=True, **switch_options):
         setLogLevel("warning")
-        controller = BatonCluster("c0", 3, extra)
+        controller = BatonCluster("c0", self.NODES, extra)
         self.cluster, self.wait_for_hosts = controller.cluster, wait_for_hosts
         super().__init__(topo, partial(BatonSwitch, **switch_options), controller=controller, autoSetMacs=True)
 

@@ -29,6 +29,10 @@ CUTS, LIMIT_S = 7, 300
 
 
 class Triangle(Campus):
+    """One node has all three switches, so its memory is that of the whole site."""
+
+    NODES = 1
+
     def __init__(self):
         super().__init__("h1-s1 h2-s2 s1-s2 s2-s3 s1-s3 h3-s3", h1=10, h2=20, h3=10)
 

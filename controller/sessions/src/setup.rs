@@ -6,7 +6,9 @@ use consensus::Tasks;
 use migration::Token;
 use migration::ownership::Level;
 use network::Policy;
-use network::declared::{Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows};
+use network::declared::{
+    Former, Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows,
+};
 use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
 use platform::spawn_blocking;
@@ -28,6 +30,8 @@ pub(crate) struct Builder {
 
 /// Rules that a session parses by itself.
 const FEW_RULES: usize = 100;
+/// Changes of gateways and VLANs that a setup remembers.
+const MAX_FORMER: usize = 8;
 /// Most switches share their list, so one thread at a time is enough.
 static PREPARING: Mutex<()> = Mutex::const_new(());
 
@@ -112,6 +116,8 @@ impl Builder {
             true => Arc::clone(known),
             false => Arc::new(Setup {
                 revision: known.revision + 1,
+                former: self
+                    .former(has_new_vlans || policy.interfaces != known.policy.interfaces, now),
                 has_pipeline,
                 leftovers: Leftovers {
                     keeps_rules: policy.list_of(dpid).is_none(),
@@ -142,6 +148,15 @@ impl Builder {
         }
         (self.declared, self.target) = (declared, Arc::new(target));
         Arc::clone(&self.target)
+    }
+
+    /// Returns the former states for the next setup, the newest first.
+    fn former(&self, has_changed: bool, until: Duration) -> Vec<Arc<Former>> {
+        let (known, vlans) = (&self.target.setup, Arc::clone(&self.declared.vlans));
+        let last = has_changed.then(|| {
+            Arc::new(Former { until, gateways: known.policy.interfaces.vlans.clone(), vlans })
+        });
+        last.into_iter().chain(known.former.iter().cloned()).take(MAX_FORMER).collect()
     }
 
     fn add_rules(&self, target: &mut Target, dpid: Dpid, version: Version) {

@@ -34,6 +34,16 @@ impl Ownership {
         self.outages().iter().flat_map(|(cable, outage)| outage.closed(*cable))
     }
 
+    /// Returns the paths through a segment that begin at a port which hears no other port.
+    pub fn one_way_paths(&self) -> BTreeSet<Link> {
+        if self.paths().is_empty() || self.level() < Level::FIFTH {
+            return BTreeSet::new();
+        }
+        let hearing =
+            BTreeSet::from_iter(self.paths().iter().chain(&self.links).map(|link| link.ends()[1]));
+        self.paths().iter().copied().filter(|path| !hearing.contains(&path.ends()[0])).collect()
+    }
+
     /// Returns whether the state has it already that this direction of a cable is up, or is gone.
     pub fn knows_link(&self, link: Link, is_up: bool) -> bool {
         match self.outages().get(&link.cable()) {

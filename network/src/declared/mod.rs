@@ -9,7 +9,7 @@ mod written;
 pub use crate::compat::declared::*;
 pub use notation::{NoSpec, Spec};
 pub use port_names::PortNames;
-pub use setup::{RULES_PRIORITY, Setup, UserFlows};
+pub use setup::{Former, RULES_PRIORITY, Setup, UserFlows};
 pub use tables::{
     Claim, Declared, Expiry, Kind, Leftovers, Sender, State, Status, cookie, shows_rules,
 };

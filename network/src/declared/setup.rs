@@ -2,10 +2,10 @@
 
 use super::{Declared, PortNames, cookie};
 use crate::entries::Entries;
-use crate::{Mode, Policy};
+use crate::{Interface, Mode, Policy, Vlans};
 use openflow::nicira::{RegLoad, Subfield};
 use openflow::{Action, Dpid, FlowMod, Instruction, NiciraAction, PortNo, TableId};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tables::layout::registers::STATE;
@@ -41,6 +41,18 @@ pub struct Setup {
     pub leftovers: tables::Leftovers,
     /// When the session last saw the VLANs of its ports change.
     pub vlans_changed_at: Option<Duration>,
+    /// What hosts may have been told before the last changes. An owner that has failed may not have withdrawn it.
+    #[doc(hidden)]
+    pub former: Vec<Arc<Former>>,
+}
+
+/// The gateways and the VLANs of a switch's ports, as they were until some time.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[doc(hidden)]
+pub struct Former {
+    pub until: Duration,
+    pub gateways: BTreeMap<u16, Interface>,
+    pub vlans: Arc<Vlans>,
 }
 
 /// What the declared flows of a switch mean for Baton's own.

@@ -29,10 +29,15 @@ pub(super) struct Advertisements {
 const ADVERTISE_EVERY: Duration = Duration::from_secs(200);
 /// `MAX_FINAL_RTR_ADVERTISEMENTS` (RFC 4861 §10).
 const WITHDRAWALS: u8 = 3;
+/// For how long a new owner repeats the withdrawals of a change. Later, another router may have the network.
+const RECALL_FOR: Duration = Duration::from_secs(60);
 
 impl Advertisements {
     /// Sends what is due by the `ports` with hosts. It is called once a second.
     pub(super) fn send(&mut self, cx: &Context<'_>, ports: Vec<PortNo>, out: &mut dyn Out) {
+        if self.repeat_at.is_zero() {
+            self.recall(cx);
+        }
         let mut wanted = cx.setup.policy.interfaces.vlans.clone();
         wanted.retain(|_, it| !it.advertised.is_empty());
         let inputs = (wanted, ports, cx.vlans.digest());
@@ -44,6 +49,23 @@ impl Advertisements {
         if let (all, left @ 1..) = &mut self.withdrawals {
             all.iter().for_each(|withdrawal| out.send(withdrawal));
             *left -= 1;
+        }
+    }
+
+    /// Records what an earlier owner may have told.
+    fn recall(&mut self, cx: &Context<'_>) {
+        for former in cx.setup.former.iter().filter(|it| cx.now < it.until + RECALL_FOR) {
+            for (vlan, interface) in
+                former.gateways.iter().filter(|(_, it)| !it.advertised.is_empty())
+            {
+                let ports = cx.ports.iter().map(|entry| entry.port.port_no);
+                for place in ports.filter_map(|port| Some((port, former.vlans.leave(port, *vlan)?)))
+                {
+                    let told = Arc::make_mut(self.told.entry(place).or_default());
+                    told.advertised.extend(&interface.advertised);
+                    told.mtu = told.mtu.or(interface.mtu);
+                }
+            }
         }
     }
 

@@ -188,10 +188,12 @@ impl Forwarding {
             }
             return;
         }
-        let is_known = |&(hop, it): &(IpAddr, Gateway)| {
-            cx.directory.is_some_and(|all| all.user_of(it.vlan, hop).is_some())
+        // It is `None` for a neighbour that is not known.
+        let has_path = |&(hop, it): &(IpAddr, Gateway)| {
+            let dpid = cx.directory?.user_of(it.vlan, hop)?.dpid;
+            Some(dpid == cx.dpid || !self.paths.routes().to(dpid).is_empty())
         };
-        let (hop, gateway) = match routing.next_hops(packet.destination).max_by_key(is_known) {
+        let (hop, gateway) = match routing.next_hops(packet.destination).max_by_key(has_path) {
             _ if packet.hop_limit <= 1 => {
                 return self.report(cx, Undelivered::HopLimit, header, frame, out);
             }
@@ -203,7 +205,7 @@ impl Forwarding {
             .map(|(_, it)| cx.setup.policy.interfaces.mtu(it.vlan));
         let (key, mtu) = ((gateway.vlan, hop), mtus.fold(u16::MAX, u16::min));
         // Only the switch knows how long the fragments of a reassembled datagram were. A router may fragment only IPv4.
-        let is_known = is_known(&(hop, gateway));
+        let is_known = has_path(&(hop, gateway)).is_some();
         let may_be_reassembled = !is_known && packet.protocol != TCP && cx.setup.tracks(cx.dpid);
         let guesses_mtu = cx.setup.tracks(cx.dpid) && !cx.setup.policy.interfaces.has_mtus();
         let longest = if guesses_mtu { USUAL_MTU } else { mtu };

@@ -26,6 +26,8 @@ pub(super) struct Liveness {
     cables: BTreeMap<PortNo, Cable>,
     /// Whether the switch has marked a port as live. Open vSwitch clears that mark when BFD or CFM finds a fault.
     shows_live: bool,
+    /// The doubts of this node's last term. A switch that keeps moving would otherwise never be watched for long enough.
+    former: BTreeMap<PortNo, Doubt>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -93,6 +95,21 @@ impl Liveness {
         }
     }
 
+    /// Returns what the next term of this node begins with.
+    pub(super) fn for_next_term(&self) -> Self {
+        let kept = |(port, cable): (&PortNo, &Cable)| {
+            Some((
+                *port,
+                Doubt {
+                    request: None,
+                    unheard: Duration::ZERO,
+                    ..cable.doubt.filter(|it| it.idle < MAX_IDLE)?
+                },
+            ))
+        };
+        Self { former: self.cables.iter().filter_map(kept).collect(), ..Self::default() }
+    }
+
     #[inline]
     pub(super) fn is_closed(&self, port: PortNo) -> bool {
         !self.cables.is_empty() && self.cables.get(&port).is_some_and(|cable| cable.is_closed)
@@ -136,7 +153,8 @@ impl Liveness {
                 (cable.asked_at, cable.has_echo) = (Some(cx.now), cable.is_closed);
             }
             cable.has_echo |= !has_echoes;
-            cable.doubt = is_in_doubt.then(|| cable.doubt.unwrap_or_default());
+            cable.doubt = is_in_doubt
+                .then(|| cable.doubt.or_else(|| self.former.remove(&port)).unwrap_or_default());
             if let Some(doubt) = &mut cable.doubt
                 && doubt.request.is_none_or(|(_, at)| cx.now >= at + REPEAT_AFTER)
             {

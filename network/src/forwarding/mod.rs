@@ -381,7 +381,9 @@ impl App for Forwarding {
         let (floods, stats, vlans_followed) =
             (self.floods.clone(), self.stats, self.vlans_followed);
         let answered = self.answered.as_ref().map(|_| Answered::new(self.seed));
+        let liveness = self.probes.liveness.for_next_term();
         *self = Self { floods, stats, answered, vlans_followed, ..Self::new(self.seed) };
+        self.probes.liveness = liveness;
     }
 
     fn expect_held(&mut self, packets: usize) {

@@ -10,7 +10,7 @@ use super::sections::Sections;
 use super::spares::Spares;
 use super::view::View;
 use crate::declared::Setup;
-use crate::discovery::topology::Losses;
+use crate::discovery::topology::{Losses, Routes};
 use crate::hosts::table::{Host, RENEW_EVERY_S};
 use crate::pipeline::found::Found;
 use crate::pipeline::hosts::{Local, Needs};
@@ -56,6 +56,8 @@ pub(super) struct Pipeline {
     tables: BTreeSet<(Stage, TableId)>,
     /// The losses of links that its paths avoid, if it has paths.
     avoided: Option<Losses>,
+    /// The switches with backends or routers to which it has no path, and a digest of what they follow from.
+    cut_off: (u64, BTreeSet<Dpid>),
     /// A digest of the setup without the entries of services, and what follows from the setup.
     base: u64,
     needs: Needs,
@@ -410,8 +412,13 @@ impl Forwarding {
             hosts::compile(at, local, &pipeline.remote, needs)
         });
         all.add_paths((at, links), || hosts::paths(at, dpid, routes));
-        all.add((base, of_routes.and(hosts_revision)), || {
-            of_routes.map(|it| routes::compile(at, &setup.policy, it)).unwrap_or_default()
+        let inputs = digest(&(setup.revision, links, of_routes.and(hosts_revision)));
+        if pipeline.cut_off.0 != inputs && setup.has_fifth_level {
+            pipeline.cut_off = (inputs, cut_off(cx, routes));
+        }
+        let cut_off = &pipeline.cut_off.1;
+        all.add((base, of_routes.and(hosts_revision), cut_off), || {
+            of_routes.map(|it| routes::compile(at, &setup.policy, it, cut_off)).unwrap_or_default()
         });
         let ports = digest(&(&roles, vlans));
         all.add((at, ports, snooping.revision(), is_guarded, needs), || {
@@ -424,6 +431,7 @@ impl Forwarding {
             roles: &roles,
             vlans: cx.vlans,
             routes,
+            cut_off,
             has_paths,
         };
         all.add_services(switch, routing, cx.directory, [base, digest(&(ports, links))]);
@@ -495,4 +503,22 @@ impl Pipeline {
         let kept = kept.map(|(station, home)| (*station, *home));
         self.remote = known.map(|host| (host.station, host.dpid)).chain(kept).collect();
     }
+}
+
+/// Returns the switches to which none of `routes` leads, among those with backends or with routers that share a network.
+fn cut_off(cx: &Context<'_>, routes: &Routes) -> BTreeSet<Dpid> {
+    let routers = cx
+        .setup
+        .policy
+        .routing
+        .redundant_routers()
+        .into_iter()
+        .filter_map(|(vlan, ip)| Some(cx.directory?.user_of(vlan, ip)?.dpid));
+    let backends = cx
+        .setup
+        .entries
+        .addresses()
+        .flat_map(|(_, it)| it.backends.values())
+        .filter_map(|it| Some(it.host?.1));
+    routers.chain(backends).filter(|dpid| *dpid != cx.dpid && routes.to(*dpid).is_empty()).collect()
 }

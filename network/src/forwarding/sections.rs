@@ -75,7 +75,7 @@ impl Sections {
         directory: Option<&Directory>,
         [setup, ports]: [u64; 2],
     ) {
-        let entries = digest(&(setup, switch.entries.revision));
+        let entries = digest(&(setup, switch.entries.revision, switch.cut_off));
         // A class takes a new backend before that gets connections.
         for compile in [chains::compile, groups::compile, services::uplinks] {
             self.add((entries, ports), || compile(switch));
@@ -92,7 +92,7 @@ impl Sections {
                 .addresses()
                 .for_each(|it| shards[digest(&it.1.ip) as usize % SHARDS].push(it));
             shards.iter().for_each(|shard| {
-                self.add((switch.at, shard), || addresses::compile(switch, shard))
+                self.add((switch.at, shard, switch.cut_off), || addresses::compile(switch, shard))
             });
         }
         let directory = directory.filter(|_| anchors::are_needed(switch, routing));

@@ -8,23 +8,24 @@ use crate::policy::rules::digest;
 use crate::{Directory, HostRecord, Routing};
 use ipnet::IpNet;
 use openflow::nicira::{Multipath, Subfield};
-use openflow::{Action, NiciraAction, key};
+use openflow::{Action, Dpid, NiciraAction, key};
+use std::collections::BTreeSet;
 
 /// `NX_HASH_FIELDS_NW_SRC` and `NX_HASH_FIELDS_NW_DST`, which give one address the same hash.
 pub(super) const BY_SOURCE: u16 = 4;
 pub(super) const BY_DESTINATION: u16 = 5;
 
-/// Returns the network of each static route, with those of its routers that answer.
+/// Returns the network of each static route, with those of its routers that answer. One at a switch that is `cut_off` counts only if all are.
 pub(super) fn known<'a>(
     routing: &'a Routing,
     directory: &'a Directory,
+    cut_off: &BTreeSet<Dpid>,
 ) -> impl Iterator<Item = (IpNet, Vec<&'a HostRecord>)> {
-    routing.by_network().map(|routes| {
+    routing.by_network().map(move |routes| {
         let hops = routes.iter().filter_map(|route| routing.hop_of(route));
-        (
-            routes[0].to,
-            hops.filter_map(|(hop, gateway)| directory.user_of(gateway.vlan, hop)).collect(),
-        )
+        let routers = hops.filter_map(|(hop, gateway)| directory.user_of(gateway.vlan, hop));
+        let (far, near): (Vec<_>, Vec<_>) = routers.partition(|it| cut_off.contains(&it.dpid));
+        (routes[0].to, if near.is_empty() { far } else { near })
     })
 }
 

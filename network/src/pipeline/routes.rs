@@ -10,7 +10,7 @@ use crate::policy::cube::Cube;
 use crate::policy::gateways::GATEWAY_LINK_LOCAL;
 use crate::{Directory, GATEWAY_MAC, Policy, Station};
 use ipnet::IpNet;
-use openflow::{Action, MacAddr, NiciraAction, PortNo, key, nxm};
+use openflow::{Action, Dpid, MacAddr, NiciraAction, PortNo, key, nxm};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -25,7 +25,12 @@ const FOR_GATEWAY: u16 = 300;
 const LINK_LOCAL: IpNet =
     IpNet::new_assert(IpAddr::V6(Ipv6Addr::new(0xfe80, 0, 0, 0, 0, 0, 0, 0)), 10);
 
-pub(crate) fn compile(at: Layout, policy: &Policy, directory: &Directory) -> Section {
+pub(crate) fn compile(
+    at: Layout,
+    policy: &Policy,
+    directory: &Directory,
+    cut_off: &BTreeSet<Dpid>,
+) -> Section {
     let (mut flows, routing) = (Flows::default(), &policy.routing);
     if routing.gateways.is_empty() {
         return flows.finish();
@@ -82,7 +87,7 @@ pub(crate) fn compile(at: Layout, policy: &Policy, directory: &Directory) -> Sec
             }
         }
     }
-    for (network, routers) in routers::known(routing, directory) {
+    for (network, routers) in routers::known(routing, directory, cut_off) {
         let (priority, packets) = (1 + u16::from(network.prefix_len()), Cube::to(network));
         let flow = match routers::choose(
             at,

@@ -5,12 +5,13 @@ use super::registers::{self, ARGUMENT, Flag, load, set_flag, set_vlan};
 use super::{Flows, Inner, Layout, RELAYED, Section, Stage, nicira, resubmit};
 use crate::declared::Setup;
 use crate::packet::ethernet::{EXPERIMENTAL, IPV4, IPV6, LLDP};
+use crate::packet::frames::USUAL_MTU;
 use crate::packet::ip::{SCTP, TCP, UDP};
 use crate::policy::cube::Cube;
-use crate::policy::rules::parse::port_fields;
+use crate::policy::rules::parse::{in_vlan, port_fields};
 use crate::policy::rules::selector::{FRAGMENT, LATER, control_packets};
 use crate::policy::rules::{ParsedList, ParsedRule};
-use crate::{Directory, GATEWAY_MAC, Routing, Vlans};
+use crate::{Directory, GATEWAY_MAC, Policy, Routing, Vlans};
 use openflow::nicira::{Conntrack, CtFlags, CtZone, Subfield};
 use openflow::{Action, Dpid, MacAddr, NiciraAction, PortNo, TableId, key, nxm};
 use std::collections::BTreeSet;
@@ -105,15 +106,33 @@ pub(crate) fn prepare(
     }
     if list.is_stateful() && spares_transit(setup, dpid, list, around) {
         let transit = Cube::any().with_flag(Flag::Trusted, true).with_flag(Flag::Local, false);
-        flows.add(at.flow(
-            Stage::Track,
-            8,
-            &transit,
-            [at.run(Inner::Unmask), resubmit(TableId(0))],
-        ));
+        let split = split_fragments(&setup.policy)
+            .filter(|_| setup.policy.numbered_rules_of(dpid).is_some());
+        for frames in [transit].into_iter().chain(split) {
+            flows.add(at.flow(
+                Stage::Track,
+                8,
+                &frames,
+                [at.run(Inner::Unmask), resubmit(TableId(0))],
+            ));
+        }
     }
     add_tracking(at, setup, list.is_stateful().then_some(dpid), &mut flows);
     flows.finish()
+}
+
+/// Returns the fragments that the gateway at another switch may have split again. Some are then too short for the tracker in user space,
+/// which would keep the others for ever. Their replies pass as [doubtful](super::replies) ones.
+fn split_fragments(policy: &Policy) -> impl Iterator<Item = Cube> {
+    let vlans = BTreeSet::from_iter(policy.routing.gateways.iter().map(|it| it.vlan));
+    let longest = vlans.iter().map(|vlan| policy.interfaces.mtu(*vlan)).fold(USUAL_MTU, u16::max);
+    vlans.into_iter().filter(move |vlan| policy.interfaces.mtu(*vlan) < longest).map(|vlan| {
+        in_vlan(vlan)
+            .with(key::ETH_SRC, GATEWAY_MAC)
+            .with(key::ETH_TYPE, IPV4)
+            .with_masked(nxm::IP_FRAG, FRAGMENT, FRAGMENT)
+            .with_flag(Flag::Trusted, true)
+    })
 }
 
 /// Adds [`Stage::Track`]; connections are tracked if `tracker` names the switch.

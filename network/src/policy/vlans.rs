@@ -212,6 +212,9 @@ pub enum NoPort {
     /// The mode is unknown.
     #[error("{0:?} is not a vlan_mode; expected access, trunk, native-untagged or native-tagged")]
     Mode(String),
+    /// A range ends before it begins.
+    #[error("{0:?} is not a range; expected the lower number first")]
+    Range(String),
 }
 
 impl FromStr for PortVlans {
@@ -267,7 +270,8 @@ fn port_of(text: &str) -> Result<PortNo, NoPort> {
 pub(super) fn vlans(text: &str) -> Result<RangeInclusive<u16>, NoPort> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let range = vlan(first).ok().zip(vlan(last).ok()).map(|(first, last)| first..=last);
-    range.filter(|it| !it.is_empty()).ok_or_else(|| NoPort::Vlan(text.to_owned()))
+    let range = range.ok_or_else(|| NoPort::Vlan(text.to_owned()))?;
+    if range.is_empty() { Err(NoPort::Range(text.to_owned())) } else { Ok(range) }
 }
 
 /// Ports that one range may name.

@@ -114,3 +114,12 @@ fn a_port_that_is_no_longer_live_fails_its_cable_at_once() {
     let commands = bench.call(|app, cx, out| app.port_status(cx, &status, out));
     assert!(commands.contains(&Command::Tell(AppEvent::LinkFailed(incoming()))));
 }
+
+#[test]
+fn short_terms_add_up() {
+    let mut bench = owner(&[]);
+    assert!((0..3).any(|_| {
+        bench.app.disowned();
+        failure(&mut bench, DEAD, 7).is_some()
+    }));
+}

@@ -8,7 +8,7 @@ import time
 
 from baton import wait_until
 from demos.site import paced
-from harness import sent
+from harness import kill, sent, set_link, sh
 
 from together.campus import Campus, carries, receive, run
 
@@ -60,6 +60,12 @@ def uplinks(_):
                 assert carries(near, far, 10_000) and carries(far, near, 10_000)
             is_used = [now - then > 10 for now, then in zip(forwarded(), before)]
             assert is_used == [True, len(net.file["routes"]) == 2], (before, forwarded())
+        net.declare(apps={"addresses": {"web": web | {"backends": ["10.0.10.1", "10.0.20.2"]}}})
+        set_link(net.cables()[0], "down")
+        net.await_pings("h1", *clients)
+        assert all(carries(*net.connect("h4", "h1", "10.9.9.9")) for _ in clients), "a backend without a path gets no connection"
+        set_link(net.cables()[0], "up")
+        net.await_pings("h1", "10.0.20.2")
         run(net["h2"], "sysctl -qw net.ipv4.ip_forward=0", "ip address flush dev h2-eth0")
         began = time.monotonic()
         net.await_pings("h1", *clients)
@@ -83,6 +89,8 @@ def neighbours(_):
             for n in paced(range(1_500), 1_500):
                 sweeper.sendto(b"", (f"10.30.{1 + n // 200}.{1 + n % 200}", 9))
         assert net.pings("h1", "10.0.20.98", "-W 10") == 1
+        net.declare(gateways=[it | {"mtu": 1400} if it["vlan"] == 20 else it for it in gateways], rules=[{"allow": {"vlan": 10}}], default="deny")
+        assert net.pings("h1", "10.0.20.2", "-M dont -s 3000 -W 5") == 1
 
         def await_told(prefix, mtu):
             def is_told():
@@ -98,6 +106,9 @@ def neighbours(_):
             await_told(prefix, mtu)
         net.declare(switches={"s1": {"ports": ["port=1-2,tag=20"]}})
         await_told("fd01:c", 1500)
+        kill(net.cluster, [net.cluster.owners()[net["s1"].dpid]])
+        net.apply({"gateways": [advertised(20, "fd01:d")]})
+        await_told("fd01:d", 1500)
     return {"moved_s": round(moved_s, 1)}
 
 
@@ -132,4 +143,16 @@ def transfers(_):
                     assert receive(far)
 
 
-PARTS = spines, uplinks, neighbours, transfers
+def segments(_):
+    """A spare segment takes over from one that works in one direction."""
+    with Campus("h1-s1 h2-s2 h3-s1 h3-s2 h4-s1 h4-s2", h1=10, h2=10) as net:
+        for count, name in (2, "h3"), (4, "h4"):
+            run(net[name], "ip link add b up type bridge", *(f"ip link set {it} master b" for it in net[name].intfNames()))
+            wait_until("the segment", lambda count=count: len(net.cluster.ask("link", "list")["links"]) == count)
+        net.await_pings("h1", "10.0.10.2")
+        sh("tc qdisc add dev s1-eth2 root pfifo limit 0")
+        wait_until("the alarm", lambda: "link-failed" in net.problems())
+        net.await_pings("h1", "10.0.10.2")
+
+
+PARTS = spines, uplinks, neighbours, transfers, segments

@@ -9,33 +9,37 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// How long a cause must last. Switches that connect together need this time to find their links again.
-const PATIENCE: Duration = Duration::from_secs(1);
+const ROUND_INTERVAL: Duration = Duration::from_secs(1);
+/// Rounds in which a cause must be seen. Switches that connect together need one to find their links again, and beacons come every 3 s.
+const ROUNDS: u32 = 2;
+const ROUNDS_OF_SEGMENT: u32 = 6;
 
 /// Keeps the alarms up to date, until the log ends.
 pub(crate) async fn run(log: Log, alarms: Alarms) {
-    let (mut feed, mut before) = (log.feed.clone(), BTreeMap::new());
+    let (mut feed, mut rounds) = (log.feed.clone(), BTreeMap::new());
     let concerns = |change: &StateChange| !matches!(change, StateChange::Applied(it) if !it.links);
     let is_ours =
         |_: &Subject, kind| matches!(kind, AlarmKind::LinkFailed | AlarmKind::NetworkSplit);
     loop {
         let leads = log.consensus.leader().borrow().is_me;
-        let (mut now, is_whole) = log.consensus.read(|state| {
-            let is_whole = state.outages().is_empty();
+        let (now, is_whole) = log.consensus.read(|state| {
+            let is_whole = state.outages().is_empty() && state.one_way_paths().is_empty();
             (if leads && !is_whole { causes(state) } else { BTreeMap::new() }, is_whole)
         });
-        let earlier = std::mem::replace(&mut before, now.clone());
-        now.retain(|alarm, _| earlier.contains_key(alarm));
-        alarms.replace(is_ours, now);
+        rounds =
+            now.keys().map(|alarm| (alarm.clone(), rounds.get(alarm).unwrap_or(&0) + 1)).collect();
+        let lasting = now.into_iter().filter(|(alarm, (_, needed))| rounds[alarm] >= *needed);
+        alarms.replace(is_ours, lasting.map(|(alarm, (text, _))| (alarm, text)));
         if !is_whole {
-            sleep(PATIENCE).await;
+            sleep(ROUND_INTERVAL).await;
         } else if feed.next_that(concerns).await.is_none() {
             return;
         }
     }
 }
 
-fn causes(state: &Ownership) -> BTreeMap<(Subject, AlarmKind), String> {
+/// Returns the text of each alarm, and the rounds that it needs.
+fn causes(state: &Ownership) -> BTreeMap<(Subject, AlarmKind), (String, u32)> {
     let is_connected =
         |dpid: &_| state.switches().get(dpid).is_some_and(|it| !it.connected.is_empty());
     let closed = state
@@ -48,7 +52,7 @@ fn causes(state: &Ownership) -> BTreeMap<(Subject, AlarmKind), String> {
              the way there; if the link is gone for good: baton link forget {} {}",
             link.from_port, Named(link.from), link.to, link.to_port
         );
-        ((Subject::Port(link.to, link.to_port), AlarmKind::LinkFailed), text)
+        ((Subject::Port(link.to, link.to_port), AlarmKind::LinkFailed), (text, ROUNDS))
     });
     let (switches, up) = (
         state.switches().keys().copied().filter(is_connected),
@@ -57,7 +61,11 @@ fn causes(state: &Ownership) -> BTreeMap<(Subject, AlarmKind), String> {
     let split = network::cut_off(switches, up.copied(), state.outages().keys().copied()).into_iter().map(|part| {
         let who = if part.len() == 1 { "it has".to_owned() } else { format!("it and {} more have", part.len() - 1) };
         let text = format!("the network is split: {who} no path to the other switches; next: repair or forget the links that are down: baton link list");
-        ((Subject::Switch(part[0]), AlarmKind::NetworkSplit), text)
+        ((Subject::Switch(part[0]), AlarmKind::NetworkSplit), (text, ROUNDS))
     });
-    failed.chain(split).collect()
+    let one_way = state.one_way_paths().into_iter().filter(|path| is_connected(&path.to)).map(|path| {
+let text = format!("its frames reach port {} of switch {} through other bridges, and none come back; next: check those bridges and their cables", path.to_port, Named(path.to));
+((Subject::Port(path.from, path.from_port), AlarmKind::LinkFailed), (text, ROUNDS_OF_SEGMENT))
+});
+    failed.chain(one_way).chain(split).collect()
 }

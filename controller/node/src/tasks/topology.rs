@@ -22,10 +22,12 @@ pub(crate) async fn run(
             continue;
         }
         let (graph, spares) = consensus.read(|state| {
-            let links = Vec::from_iter(state.links().iter().copied());
-            let paths = Vec::from_iter(state.paths().iter().copied());
+            let (links, paths) = (state.links().clone(), state.paths().clone());
             let closed = BTreeSet::from_iter(state.closed_links());
-            ((links, paths, closed, state.level(), state.unattended()), state.spares())
+            (
+                (links, paths, closed, state.one_way_paths(), state.level(), state.unattended()),
+                state.spares(),
+            )
         });
         // Each switch reports its spares, and few reports concern another switch.
         if known.as_ref() == Some(&graph) {
@@ -36,10 +38,10 @@ pub(crate) async fn run(
             }
             continue;
         }
-        let (links, paths, closed, level, unattended) = known.insert(graph).clone();
+        let (links, paths, closed, one_way, level, unattended) = known.insert(graph).clone();
         // Releases without segments compute another tree, so all nodes use that one until the level rises.
         let next = match level >= Level::SECOND {
-            true => Topology::with_segments(links, paths),
+            true => Topology::avoiding(links, paths, &one_way),
             false => Topology::new(links),
         };
         let next = next

@@ -123,8 +123,15 @@ impl Operations {
     /// Returns the network as its switches see it now.
     pub(super) fn topology(&self) -> Topology {
         let (links, paths) = self.links();
-        let knows_segments = self.node.consensus.read(|state| state.level() >= Level::SECOND);
-        if knows_segments { Topology::with_segments(links, paths) } else { Topology::new(links) }
+        let (knows_segments, one_way) = self
+            .node
+            .consensus
+            .read(|state| (state.level() >= Level::SECOND, state.one_way_paths()));
+        if knows_segments {
+            Topology::avoiding(links, paths, &one_way)
+        } else {
+            Topology::new(links)
+        }
     }
 
     fn links(&self) -> (BTreeSet<Link>, BTreeSet<Link>) {

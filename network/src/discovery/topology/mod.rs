@@ -89,10 +89,22 @@ impl Topology {
         links: impl IntoIterator<Item = Link>,
         paths: impl IntoIterator<Item = Link>,
     ) -> Self {
-        let (links, paths) = (links.into_iter().collect(), paths.into_iter().collect());
-        let digest = stable_digest(&links, &paths);
+        Self::avoiding(links.into_iter().collect(), paths.into_iter().collect(), &BTreeSet::new())
+    }
+
+    /// Returns the same graph, in which a segment joins switches last if one of its paths is `one_way`.
+    #[doc(hidden)]
+    pub fn avoiding(
+        links: BTreeSet<Link>,
+        paths: BTreeSet<Link>,
+        one_way: &BTreeSet<Link>,
+    ) -> Self {
+        let digest = stable_digest(&links, &paths) ^ one_way.len() as u64;
         let mut ends = ends_of(&links, &paths);
-        let segments = segments_of(&ends);
+        let mut segments = segments_of(&ends);
+        segments.sort_by_key(|segment| {
+            segment.iter().any(|end| ends[end].paths.iter().any(|path| one_way.contains(path)))
+        });
         for segment in &segments {
             for end in segment.iter() {
                 ends.entry(*end).and_modify(|wire| wire.segment = Some(Arc::clone(segment)));

@@ -204,9 +204,17 @@ pub(crate) fn compile(switch: Switch<'_>, addresses: &[([&str; 2], &Address)]) -
     let (mut flows, at) = (Flows::default(), switch.at);
     for &(name, address) in addresses {
         let (chosen, mut slots) = (Cube::any().with(LIST, number_of(address)), 0_u16);
+        let is_cut_off =
+            |it: &Backend| it.host.is_some_and(|(_, dpid)| switch.cut_off.contains(&dpid));
+        let has_others = address.backends.values().any(|it| it.weight > 0 && !is_cut_off(it));
         for (&ip, backend) in
             address.backends.iter().filter(|(ip, _)| ip.is_ipv4() == address.ip.is_ipv4())
         {
+            let backend = if has_others && is_cut_off(backend) {
+                &Backend { weight: 0, is_gone: true, ..*backend }
+            } else {
+                backend
+            };
             let choose = switch.add_backend(name, address, (ip, backend), &mut flows);
             let first = slots;
             slots = slots.saturating_add(backend.weight.into());

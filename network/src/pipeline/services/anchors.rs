@@ -61,7 +61,7 @@ pub(crate) fn compile(switch: Switch<'_>, routing: &Routing, directory: &Directo
             run(WHICH_ROUTER),
         ));
     }
-    for (network, known) in routers::known(routing, directory) {
+    for (network, known) in routers::known(routing, directory, switch.cut_off) {
         let actions = routers::choose(at, routers::BY_SOURCE, (network, &known), go_to, &mut flows)
             .unwrap_or_else(stay);
         flows.add(flow(

@@ -17,6 +17,7 @@ use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
 use openflow::nicira::{Bundle, Subfield};
 use openflow::{Action, Dpid, Instruction, Key, NiciraAction, PortNo, TableId, key, nxm};
+use std::collections::BTreeSet;
 use tables::layout::priorities::SERVICES;
 use tables::layout::registers::FLAGS;
 
@@ -29,6 +30,8 @@ pub(crate) struct Switch<'a> {
     pub(crate) roles: &'a [Role],
     pub(crate) vlans: &'a Vlans,
     pub(crate) routes: &'a Routes,
+    /// The switches with backends or routers to which it has no path.
+    pub(crate) cut_off: &'a BTreeSet<Dpid>,
     /// Whether cables alone join it to the others.
     pub(crate) has_paths: bool,
 }

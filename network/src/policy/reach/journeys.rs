@@ -90,7 +90,10 @@ impl Site<'_> {
                     all
                 }
                 (Some(_), _) => {
-                    for host in host.map_or_else(|| self.neighbours(address), |host| vec![host]) {
+                    for host in host.map_or_else(
+                        || self.within_reach(from.0, self.neighbours(address)),
+                        |host| vec![host],
+                    ) {
                         all.extend(self.steered(search, from, (host, address), packets)?);
                     }
                     all
@@ -114,6 +117,18 @@ impl Site<'_> {
     /// Returns the host that has an address, or a router that leads to it.
     pub(super) fn neighbour(&self, address: IpAddr) -> Option<&Host> {
         self.neighbours(address).first().copied()
+    }
+
+    /// Returns those of some hosts to which a sender has a path, or all if there is none.
+    fn within_reach<'h>(&self, sender: &Host, hosts: Vec<&'h Host>) -> Vec<&'h Host> {
+        if hosts.len() < 2 {
+            return hosts;
+        }
+        let routes = self.topology.routes(sender.place.0);
+        let (far, near): (Vec<_>, Vec<_>) = hosts
+            .into_iter()
+            .partition(|it| it.place.0 != sender.place.0 && routes.to(it.place.0).is_empty());
+        if near.is_empty() { far } else { near }
     }
 
     /// Returns that host, or all those routers.
@@ -142,7 +157,10 @@ impl Site<'_> {
             (Vec::new(), self.at_own_switch(from.0, &Host { mac: SERVICE_MAC, ..from.0.clone() }));
         first.retain(|check| !check.is_flows);
         let backends = address.backends.iter().filter(|(_, it)| it.weight > 0);
-        for (host, ip) in backends.filter_map(|(ip, _)| Some((self.neighbour(*ip)?, *ip))) {
+        let backends =
+            Vec::from_iter(backends.filter_map(|(ip, _)| Some((self.neighbour(*ip)?, *ip))));
+        let near = self.within_reach(from.0, backends.iter().map(|(host, _)| *host).collect());
+        for (host, ip) in backends.into_iter().filter(|(host, _)| near.contains(host)) {
             let translation = address.to(ip, address.backend_port);
             // A backend's own requests come from the virtual address.
             let seen = translation.clone().and(&Cube::from(if ip == from.1 {

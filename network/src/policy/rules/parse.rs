@@ -11,7 +11,7 @@ use super::selector::{PortName, Selector, Variant};
 use crate::packet::ethernet::{IPV4, IPV6};
 use crate::packet::ip::{ICMP, ICMPV6, SCTP, TCP, UDP, in_network};
 use crate::policy::cube::Cube;
-use crate::policy::vlans::{self, port_range};
+use crate::policy::vlans::{self, NoPort, port_range};
 use ipnet::IpNet;
 use openflow::ofctl::{self, ParseError};
 use openflow::{Key, key};
@@ -78,6 +78,11 @@ pub enum NoRule {
     /// It allows, and is to log.
     #[error("only a rule that denies can log")]
     LogsAllowed,
+    /// A range of VLANs or of a switch's ports is invalid.
+    #[error(
+        "{0:?} is not a range; expected one like 1-24, with the lower number first, and 4096 numbers at most"
+    )]
+    Range(String),
 }
 
 /// The parts of a text, by what they concern.
@@ -389,7 +394,10 @@ fn vlan_list(values: &[String]) -> Result<Vec<u16>, NoRule> {
     let mut all = BTreeSet::new();
     for text in BTreeSet::from_iter(values) {
         let range = if text.parse() == Ok(0_u16) { Ok(0..=0) } else { vlans::vlans(text) };
-        all.extend(range.map_err(|_| NoRule::Vlan(text.clone()))?);
+        all.extend(range.map_err(|why| match why {
+            NoPort::Range(text) => NoRule::Range(text),
+            _ => NoRule::Vlan(text.clone()),
+        })?);
     }
     Ok(Vec::from_iter(all))
 }
@@ -399,6 +407,9 @@ fn in_ports(values: &[&str]) -> Result<Vec<PortName>, NoRule> {
     for text in values {
         match port_range(text) {
             Some(range) => all.extend(range.map(PortName::Number)),
+            None if text.starts_with(|it: char| it.is_ascii_digit()) && text.contains('-') => {
+                return Err(NoRule::Range((*text).to_owned()));
+            }
             None => all.push(in_port(text)?),
         }
         if all.len() > MAX_RULE_FLOWS {
