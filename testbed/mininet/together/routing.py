@@ -147,7 +147,7 @@ def segments(_):
     """A spare segment takes over from one that works in one direction."""
     with Campus("h1-s1 h2-s2 h3-s1 h3-s2 h4-s1 h4-s2", h1=10, h2=10) as net:
         for count, name in (2, "h3"), (4, "h4"):
-            run(net[name], "ip link add b up type bridge", *(f"ip link set {it} master b" for it in net[name].intfNames()))
+            run(net[name], "ip link add name lan up type bridge", *(f"ip link set {it} master lan" for it in net[name].intfNames()))
             wait_until("the segment", lambda count=count: len(net.cluster.ask("link", "list")["links"]) == count)
         net.await_pings("h1", "10.0.10.2")
         sh("tc qdisc add dev s1-eth2 root pfifo limit 0")
