@@ -79,6 +79,7 @@ def measure_rules(baton, count, cuts):
             before = edit() or messages()
             put()
             wait_until("the edit", is_done, LIMIT_S)
+            wait_until("the list", lambda: {it["state"] for it in net.cluster.ask("rule", "list", "--timeout", "60s")["rules"]} == {"installed"}, LIMIT_S)
             found[f"messages_for_a_{name}"] = messages() - before
 
         def begin_edit():

@@ -83,8 +83,6 @@ def compare(trial: Trial, newest: str) -> Counter:
     await_tables(trial.switches, released, "the upgrade of two nodes")
     assert not (rewritten := written_since(trial.switches, since)), f"the upgrade has rewritten {rewritten}"
     upgrade(trial.cluster, newest, (3,))
-    await_newest_level(trial.cluster)
-    await_installed(trial.cluster)
     raised = settled(trial.switches)
     rehashed = lambda objects: {(*it[:2], re.sub(r"cookie=\w+(.*bundle_load\()(eth_src|symmetric_l4)(,\d+,hrw)", r"\1\3", it[2])) for it in objects}
     changed = [it for it in rehashed(released) ^ rehashed(raised) if not OF_FIFTH_LEVEL.search(it[2])]
@@ -138,7 +136,7 @@ def move_all(cluster: Cluster) -> None:
     await_installed(cluster)
 
 
-def upgrade(cluster: Cluster, newest: str, nodes: tuple[int, ...]) -> None:
+def upgrade(cluster: Cluster, newest: str, nodes: tuple[int, ...] = (1, 2, 3)) -> None:
     cluster.baton = newest
     for node in nodes:
         cluster.processes[node].terminate()
@@ -150,6 +148,8 @@ def upgrade(cluster: Cluster, newest: str, nodes: tuple[int, ...]) -> None:
             for switch in cluster.switches():
                 cluster.ask("migrate", switch, "--to", str(to))
             await_installed(cluster)
+    if 3 in nodes:
+        await_newest_level(cluster)
     await_installed(cluster)
 
 

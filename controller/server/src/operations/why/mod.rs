@@ -9,7 +9,7 @@ use baton_proto::admin as proto;
 use migration::ownership::ObjectKind;
 use network::Topology;
 use network::declared::{Spec, cookie};
-use network::pipeline::{Stage, name_of};
+use network::pipeline::{Stage, Tallies, name_of};
 use network::trace::{Exit, Packet, Step, trace_through};
 use openflow::{
     Action, Dpid, FlowStats, GroupDesc, GroupId, Instruction, MultipartReplyBody,
@@ -75,10 +75,18 @@ impl Operations {
         );
         let mut traced = trace_through(&flows, &groups, &boxes, packet, TableId(0));
         let mut decisions = self.decisions(dpid, &traced.steps, &flows);
+        let mut tally = None;
         // A denied packet goes on only if it is a reply, and this one begins its connection.
         if let Some(last) =
             decisions.iter().position(|it| !it.stage.is_empty() && it.rule.contains(" (deny "))
         {
+            let (tallies, flow) = (
+                Tallies::of(&self.policy().0, dpid),
+                traced.steps.last().and_then(|step| step.flow),
+            );
+            tally = decisions.pop_if(|_| {
+                tallies.zip(flow).is_some_and(|(it, flow)| it.counted_by(&flows[flow]).is_some())
+            });
             decisions.truncate(last + 1);
             traced
                 .exits
@@ -132,6 +140,7 @@ impl Operations {
         if visit.outcome.is_empty() {
             visit.outcome.push(dropped(&decisions));
         }
+        decisions.extend(tally);
         Ok((proto::Visit { decisions, ..visit }, next))
     }
 
@@ -241,6 +250,12 @@ fn dropped(decisions: &[proto::Decision]) -> String {
         (Some(last), _) if !last.rule.is_empty() => format!("{} denies it", last.rule),
         (Some(last), _) if !last.stage.is_empty() && !last.name.is_empty() => {
             format!("{} cannot serve it; next: baton app list", last.name)
+        }
+        _ if decisions.array_windows().any(|[one, next]| {
+            (&one.stage, &next.stage) == (&Stage::Path.name(), &Stage::Flood.name())
+        }) =>
+        {
+            "no link leads to its receiver's switch".to_owned()
         }
         _ if is(Stage::Port) => "its port does not take this frame or its VLAN".to_owned(),
         _ if is(Stage::Destination) || is(Stage::Egress) => {
