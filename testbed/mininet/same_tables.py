@@ -39,8 +39,8 @@ AGE_ERROR_S = 0.05
 # docs/network.md: "A switch that changes to reactive mode keeps the pipeline's two meters. No flow uses them then, and Baton does not restore them."
 PIPELINE_METERS = ("meter=47729 ", "meter=47730 ")
 STAGES_OF_RULES = re.compile("cookie=0xba02[1-5]")
-# Echoes in table 0, and the flows that take requests for a virtual address to the switch of their router.
-OF_FIFTH_LEVEL = re.compile(r"table=0,.*dl_dst=03:ba:70:00:00:0[12]|dl_src=02:ba:5e:00:00:02|table=226,.*reg14=0x[12]\b|table=224,.*reg15=0/0x20000000")
+# The paths of fragments, echoes in table 0, and the flows that take requests for a virtual address to the switch of their router.
+OF_FIFTH_LEVEL = re.compile(r"bundle_load\(symmetric_l3,|table=0,.*dl_dst=03:ba:70:00:00:0[12]|dl_src=02:ba:5e:00:00:02|table=226,.*reg14=0x[12]\b|table=224,.*reg15=0/0x20000000")
 
 
 def main() -> None:

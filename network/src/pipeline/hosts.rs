@@ -3,15 +3,17 @@
 //! Switches learn of a new host at different times. Meanwhile one may flood a frame, and others send its copies to the host by several
 //! paths. The host's own switch knows it first, and for a while has the controller pass each frame from a link once.
 
-use super::ports::HIGHEST_RANDOM_WEIGHT;
+use super::ports::{BY_ADDRESSES, HIGHEST_RANDOM_WEIGHT};
 use super::registers::{ARGUMENT, Flag, set_flag, set_port};
 use super::{Flows, Inner, Layout, Section, Stage, nicira, short};
 use crate::discovery::topology::Routes;
+use crate::packet::ethernet::{IPV4, IPV6};
 use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
+use crate::policy::rules::selector::FRAGMENT;
 use crate::{GATEWAY_MAC, Station};
 use openflow::nicira::{Bundle, Subfield};
-use openflow::{Action, Dpid, NiciraAction, PortNo, key};
+use openflow::{Action, Dpid, NiciraAction, PortNo, key, nxm};
 use std::collections::BTreeMap;
 
 /// A host at this switch.
@@ -40,7 +42,7 @@ pub(super) const HOST: u16 = 100;
 pub(super) const NEEDS_CONTROLLER_S: u16 = 3;
 /// `NX_HASH_FIELDS_ETH_SRC`.
 const BY_SENDER: u16 = 0;
-/// `NX_HASH_FIELDS_SYMMETRIC_L4`: Ethernet and IP addresses, and the ports of TCP. Those of UDP would part the fragments of a datagram.
+/// `NX_HASH_FIELDS_SYMMETRIC_L4`: Ethernet and IP addresses, and the ports of TCP.
 const BY_CONVERSATION: u16 = 1;
 
 pub(crate) fn compile(
@@ -118,7 +120,7 @@ pub(crate) fn paths(at: Layout, dpid: Dpid, routes: &Routes) -> Section {
     let mut flows = Flows::default();
     let fields = if at.has_fifth_level { BY_CONVERSATION } else { BY_SENDER };
     for (to, ports) in routes.reached().map(|to| (to, routes.to(to))) {
-        let choose = match ports {
+        let choose = |fields| match ports {
             [port] => set_port(*port),
             _ => {
                 let (members, basis) =
@@ -127,8 +129,23 @@ pub(crate) fn paths(at: Layout, dpid: Dpid, routes: &Routes) -> Section {
                 nicira(NiciraAction::BundleLoad { bundle, target: Subfield::all(ARGUMENT) })
             }
         };
-        let actions = at.leave().into_iter().chain([choose, at.run(Stage::Egress)]);
-        flows.add(at.flow(Stage::Path, 1, &Cube::any().with(key::METADATA, to.0), actions));
+        let mut add = |priority, packets: Cube, fields| {
+            let actions = at.leave().into_iter().chain([choose(fields), at.run(Stage::Egress)]);
+            flows.add(at.flow(Stage::Path, priority, &packets.with(key::METADATA, to.0), actions));
+        };
+        add(1, Cube::any(), fields);
+        // Later fragments show neither ports nor, in IPv6, their protocol. A switch on the way that tracks connections needs them all.
+        for family in [IPV4, IPV6].into_iter().filter(|_| at.has_fifth_level && ports.len() > 1) {
+            add(
+                3,
+                Cube::any().with(key::ETH_TYPE, family).with_masked(
+                    nxm::IP_FRAG,
+                    FRAGMENT,
+                    FRAGMENT,
+                ),
+                BY_ADDRESSES,
+            );
+        }
     }
     flows.add(at.flow(Stage::Path, 0, &Cube::any(), [at.run(Stage::Flood)]));
     flows.finish()

@@ -47,7 +47,7 @@ const RESERVED: u16 = 200;
 pub(super) const ADMITTED: u16 = 100;
 /// `NX_BD_ALG_HRW` and `NX_HASH_FIELDS_SYMMETRIC_L3`, which keeps the fragments of a datagram together.
 pub(super) const HIGHEST_RANDOM_WEIGHT: u16 = 1;
-const BY_ADDRESSES: u16 = 6;
+pub(super) const BY_ADDRESSES: u16 = 6;
 
 impl Role {
     pub(super) fn settings<'a>(&self, vlans: &'a Vlans) -> Option<&'a PortVlans> {
