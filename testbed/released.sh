@@ -36,7 +36,7 @@ if [ ! -x "$baton" ]; then
             profile=demo built=demo
         fi
         # The package's name differs between releases, its folder does not.
-        cargo build --locked --profile "$profile" --bin baton --target-dir target/releases/build \
+        CARGO_INCREMENTAL=0 cargo build --locked --profile "$profile" --bin baton --target-dir target/releases/build \
             --manifest-path "$folder/source/controller/Cargo.toml" >&2
         cp "target/releases/build/$built/baton" "$baton.part"
         rm -rf "$folder/source"
