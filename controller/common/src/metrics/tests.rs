@@ -195,6 +195,8 @@ fn every_series_is_there_before_anything_happens() {
         "baton_switch_flows{",
         "baton_switch_load_",
         "baton_port_",
+        "baton_link_up{",
+        "baton_rule_",
         "baton_app_",
         "baton_certificate_",
         "baton_raft_",
