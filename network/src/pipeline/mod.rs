@@ -114,7 +114,7 @@ impl Layout {
         let (stage, is_shifted) = (table.stage(), priority > 0 && !table.has_own_priorities());
         let priority = if is_shifted { priority + PRIORITY_SHIFT } else { priority };
         let flow = FlowMod::add().with_table(self.table(table)).with_priority(priority);
-        let actions: Vec<Action> = actions.into_iter().map(|it| self.in_version(it)).collect();
+        let actions: Box<[Action]> = actions.into_iter().map(|it| self.in_version(it)).collect();
         let flow = if actions.is_empty() { flow } else { flow.with_actions(actions) };
         flow.with_match(fields.to_match())
             .with_cookie(stage.cookie(0))

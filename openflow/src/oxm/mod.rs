@@ -145,8 +145,10 @@ impl Match {
 
 impl FromIterator<Field> for Match {
     fn from_iter<I: IntoIterator<Item = Field>>(fields: I) -> Self {
-        let mut all = Match::any();
-        fields.into_iter().for_each(|field| all.set_field(field));
+        let fields = fields.into_iter();
+        let most = fields.size_hint().1.and_then(|it| u8::try_from(it).ok()).unwrap_or(0);
+        let mut all = Match { fields: SmallVec::with_capacity(most.into()) };
+        fields.for_each(|field| all.set_field(field));
         all
     }
 }

@@ -180,7 +180,7 @@ impl Site<'_> {
         search.divide(
             packets.and(&check.frame),
             &check.list.rules,
-            &applies,
+            (|_| true, &applies),
             &mut |packets, index| {
                 let packets = packets.without(&OF_FRAME);
                 match index.map(|index| (index, check.list.rules[index].verdict)) {

@@ -192,7 +192,7 @@ impl RuleList {
         if self.rules.len() > MAX_RULES {
             return Err(NoList::TooManyRules(self.rules.len()));
         }
-        let (mut rules, mut flows) = (Vec::<ParsedRule>::new(), 0);
+        let (mut rules, mut denies, mut flows) = (Vec::<ParsedRule>::new(), Vec::<usize>::new(), 0);
         for (rule, number) in self.with_default().zip(1..) {
             let (logs_allowed, Rule { verdict, text }) =
                 (rule.verdict.allows() && rule.logs(), rule);
@@ -212,7 +212,9 @@ impl RuleList {
             if flows > MAX_RULE_FLOWS || !is_room(selector.size()) {
                 return Err(NoList::TooManyFlows);
             }
-            let mark = if verdict == Verdict::AllowStateful { mark(&selector, &rules) } else { 0 };
+            let earlier = denies.iter().map(|index| &rules[*index].selector);
+            let mark = if verdict == Verdict::AllowStateful { mark(&selector, earlier) } else { 0 };
+            denies.extend((!verdict.allows()).then_some(rules.len()));
             rules.push(ParsedRule { verdict, selector, mark, effects });
         }
         if rules.iter().filter(|it| it.effects.rate.is_some()).count() > MAX_RATES {
@@ -259,9 +261,8 @@ impl fmt::Display for Rule {
 }
 
 /// Returns a mark that is not 0, which connections without a mark have.
-fn mark(selector: &Selector, earlier: &[ParsedRule]) -> u32 {
-    let limits = |rule: &&ParsedRule| !rule.verdict.allows() && rule.selector.may_overlap(selector);
-    let denies: Vec<&Selector> = earlier.iter().filter(limits).map(|rule| &rule.selector).collect();
+fn mark<'a>(selector: &Selector, denies: impl Iterator<Item = &'a Selector>) -> u32 {
+    let denies = Vec::from_iter(denies.filter(|it| it.may_overlap(selector)));
     (digest(&(selector, denies)) as u32).max(1)
 }
 

@@ -104,6 +104,13 @@ struct Parts<'a> {
     names: Vec<&'a str>,
 }
 
+/// What the other words say of a packet, before the part that `ovs-ofctl` would read.
+#[derive(Clone, Copy, Default)]
+struct Prefix {
+    family: Option<u16>,
+    protocol: Option<u8>,
+}
+
 /// Values and masks.
 type PortList = Vec<(u16, u16)>;
 
@@ -227,17 +234,17 @@ impl<'a> Parts<'a> {
         let has_ports = self.ports.iter().any(Option::is_some);
         let (mut variants, mut error, mut flows) = (BTreeSet::new(), None, 0);
         // The plain part may need the family and the protocol that other words give, as in `proto=tcp,tcp_flags=+syn`.
-        let own = cube(&self.plain.join(",")).ok();
+        let own = Prefix::default().and(&self.plain).ok();
         let has_protocol = own.as_ref().is_some_and(|it| it.value(key::IP_PROTO).is_some());
         if has_ports && self.protocols.is_empty() && !has_protocol {
             if !self.is_neutral {
-                cube(&self.plain.join(","))?;
+                Prefix::default().and(&self.plain)?;
                 return Err(NoRule::NoTransport);
             }
             self.protocols = [TCP, UDP].map(|it| (Protocol::Number(it), None)).into();
         }
         for (prefix, ports) in self.prefixes(own.as_ref()) {
-            match self.variant(&prefix, ports) {
+            match self.variant(prefix, ports) {
                 Ok(Some(variant)) if !variants.contains(&variant) => {
                     flows += variant.lists.iter().map(Vec::len).sum::<usize>();
                     variants.insert(variant);
@@ -260,37 +267,36 @@ impl<'a> Parts<'a> {
         Ok(Selector { variants, ports: self.in_ports, spares_control: self.is_neutral })
     }
 
-    /// Returns the text of each combination of a family and a protocol, with that protocol's own ports.
-    fn prefixes(&self, own: Option<&Cube>) -> Vec<(String, Option<&PortList>)> {
+    /// Returns each combination of a family and a protocol, with that protocol's own ports.
+    fn prefixes(&self, own: Option<&Cube>) -> Vec<(Prefix, Option<&PortList>)> {
         let members = || self.hosts.iter().flatten().flatten();
         let is_named = |family| members().any(|it| family_of(it) == Some(family));
         let mut prefixes = Vec::new();
         if self.protocols.is_empty() {
-            prefixes.push((String::new(), None));
+            prefixes.push((Prefix::default(), None));
         }
         let has_family = own.is_some_and(|it| it.value(key::ETH_TYPE).is_some());
         for (family, icmp) in [(IPV4, ICMP), (IPV6, ICMPV6)] {
             if self.protocols.is_empty() && !has_family && is_named(family) {
-                prefixes.push((format!("dl_type={family:#x}"), None));
+                prefixes.push((Prefix { family: Some(family), protocol: None }, None));
             }
             for (protocol, ports) in &self.protocols {
                 let protocol = match protocol {
-                    Protocol::Any => String::new(),
-                    Protocol::Icmp => format!(",nw_proto={icmp}"),
-                    Protocol::Number(number) => format!(",nw_proto={number}"),
+                    Protocol::Any => None,
+                    Protocol::Icmp => Some(icmp),
+                    Protocol::Number(number) => Some(*number),
                 };
-                prefixes.push((format!("dl_type={family:#x}{protocol}"), ports.as_ref()));
+                prefixes.push((Prefix { family: Some(family), protocol }, ports.as_ref()));
             }
         }
         prefixes
     }
 
-    fn variant(&self, prefix: &str, ports: Option<&PortList>) -> Result<Option<Variant>, NoRule> {
-        let text = [prefix, &self.plain.join(",")].join(",");
-        let base = cube(&text)?;
+    fn variant(&self, prefix: Prefix, ports: Option<&PortList>) -> Result<Option<Variant>, NoRule> {
+        let base = prefix.and(&self.plain)?;
         let mut lists = Vec::new();
         for items in &self.listed {
-            let cubes = items.iter().map(|item| cube(&format!("{text},{item}")));
+            let cubes = items.iter().map(|item| prefix.and(self.plain.iter().chain([item])));
             lists.push(cubes.collect::<Result<_, _>>()?);
         }
         let family = base.value(key::ETH_TYPE).map(|it| it as u16);
@@ -331,10 +337,25 @@ pub(crate) fn port_fields(cube: &Cube) -> Option<[Key<u16>; 2]> {
     }
 }
 
-fn cube(text: &str) -> Result<Cube, NoRule> {
-    let fields = ofctl::parse_match(text, &())?;
-    ofctl::check_repeats(text, &())?;
-    Cube::of(&fields).ok_or(NoRule::TooWide)
+impl Prefix {
+    /// Returns its packets that also match `words`.
+    fn and<'a>(self, words: impl IntoIterator<Item = &'a String>) -> Result<Cube, NoRule> {
+        let mut words = words.into_iter().cloned().peekable();
+        // Most rules have none, and the notation is slow to read.
+        if words.peek().is_none() {
+            let family =
+                self.family.iter().fold(Cube::any(), |all, it| all.with(key::ETH_TYPE, *it));
+            return Ok(self.protocol.iter().fold(family, |all, it| all.with(key::IP_PROTO, *it)));
+        }
+        let own = [
+            self.family.map(|it| format!("dl_type={it:#x}")),
+            self.protocol.map(|it| format!("nw_proto={it}")),
+        ];
+        let text = Vec::from_iter(own.into_iter().flatten().chain(words)).join(",");
+        let fields = ofctl::parse_match(&text, &())?;
+        ofctl::check_repeats(&text, &())?;
+        Cube::of(&fields).ok_or(NoRule::TooWide)
+    }
 }
 
 fn family_of(member: &Member) -> Option<u16> {

@@ -52,16 +52,19 @@ impl Search {
     }
 
     /// Visits disjoint parts of `cube` that together are all of it. Only the rules that `applies` selects count.
+    /// `may_overlap` rules out others by their index, which only saves time.
     pub(crate) fn divide(
         &self,
         cube: Cube,
         rules: &[ParsedRule],
-        applies: &dyn Fn(&ParsedRule) -> bool,
+        (may_overlap, applies): (impl Fn(usize) -> bool, &dyn Fn(&ParsedRule) -> bool),
         visit: &mut Visit<'_>,
     ) -> ControlFlow<Stop> {
         self.spend(rules.len() as u64 + 1)?;
-        let matters = |(_, rule): &(usize, &ParsedRule)| {
-            rule.selector.variants.iter().any(|it| it.overlaps(&cube)) && applies(rule)
+        let matters = |(index, rule): &(usize, &ParsedRule)| {
+            may_overlap(*index)
+                && rule.selector.variants.iter().any(|it| it.overlaps(&cube))
+                && applies(rule)
         };
         let rules: Vec<(usize, &ParsedRule)> = rules.iter().enumerate().filter(matters).collect();
         let spares = rules.iter().any(|(_, rule)| rule.selector.spares_control);

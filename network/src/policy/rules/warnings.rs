@@ -22,6 +22,13 @@ pub enum Warning {
     Unchecked(usize),
 }
 
+/// The bits of both IPv4 addresses that all packets of a rule have. They tell most rules apart in one step.
+#[derive(Clone, Copy, Default)]
+struct Addresses {
+    value: u128,
+    mask: u128,
+}
+
 /// Enough for a few thousand rules, in about a second.
 const MAX_COMPARISONS: u64 = 10_000_000;
 /// Fields that IPv6 does not have.
@@ -40,8 +47,9 @@ impl ParsedList {
             .filter(|(_, variant)| variant.ethertype().is_none_or(|it| it == IPV6))
             .collect();
         let mut has_warned = false;
+        let addresses = Vec::from_iter(self.rules.iter().map(Addresses::of));
         for (index, rule) in self.rules.iter().enumerate().take(count) {
-            match shadow(&search, rule, &self.rules[..index]) {
+            match shadow(&search, rule, &self.rules[..index], &addresses) {
                 ControlFlow::Continue(Some(by)) => warnings.push(Warning::Shadowed(index, by)),
                 ControlFlow::Continue(None) => warnings.push(Warning::Empty(index)),
                 ControlFlow::Break(Stop::Found(_)) => {}
@@ -59,11 +67,25 @@ impl ParsedList {
     }
 }
 
+impl Addresses {
+    fn of(rule: &ParsedRule) -> Self {
+        let [only] = &rule.selector.variants[..] else { return Self::default() };
+        let [from, to] = [key::IPV4_SRC, key::IPV4_DST]
+            .map(|field| only.base.get(field.id()).map_or((0, 0), |it| (it.value, it.mask)));
+        Self { value: from.0 << 32 | to.0, mask: from.1 << 32 | to.1 }
+    }
+
+    fn overlaps(self, other: Self) -> bool {
+        (self.value ^ other.value) & self.mask & other.mask == 0
+    }
+}
+
 /// Searches for a packet that reaches `rule`. Without one, returns an earlier rule that takes some of its packets.
 fn shadow(
     search: &Search,
     rule: &ParsedRule,
     earlier: &[ParsedRule],
+    addresses: &[Addresses],
 ) -> ControlFlow<Stop, Option<usize>> {
     let ours = &rule.selector.ports;
     let has_our_ports = |other: &ParsedRule| {
@@ -71,13 +93,15 @@ fn shadow(
         theirs.is_empty() || !ours.is_empty() && ours.iter().all(|port| theirs.contains(port))
     };
     let mut by = None;
+    let own = addresses[earlier.len()];
+    let may_overlap = |index: usize| own.overlaps(addresses[index]);
     for cube in rule.selector.variants.iter().flat_map(Variant::cubes) {
         let [others, _] = match rule.selector.spares_control {
             true => search.by_control(cube),
             false => [vec![cube], vec![]],
         };
         for cube in others {
-            search.divide(cube, earlier, &has_our_ports, &mut |cube, index| {
+            search.divide(cube, earlier, (may_overlap, &has_our_ports), &mut |cube, index| {
                 by = by.or(index);
                 index.map_or(ControlFlow::Break(Stop::Found(cube)), |_| ControlFlow::Continue(()))
             })?;
