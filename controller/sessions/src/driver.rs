@@ -133,42 +133,33 @@ impl Io for Driver<'_> {
     }
 
     fn declared(&mut self) -> Arc<Target> {
-        let dpid = self.state.dpid;
-        let (declared, withdrawn, policy, entries, level, restored_at_ms, token) =
-            self.read(|state| {
-                (
-                    state.declared().get(&dpid).cloned(),
-                    state.withdrawn(dpid),
-                    Arc::clone(state.policy()),
-                    Arc::clone(state.entries()),
-                    state.level(),
-                    state.lineage().restored_at_ms.max(self.io.node.restored_at_ms),
-                    state.switches().get(&dpid).map(|switch| switch.token),
-                )
-            });
-        if let Some(last) = self.state.target.while_preparing(&policy, dpid, token, &self.io.node) {
+        let (dpid, node, shared) = (self.state.dpid, &self.io.node, &self.state.shared);
+        let now = Now { uptime: node.clock.elapsed(), unix_ms: unix_ms() };
+        let (status, port_names) = (shared.status(), Arc::clone(&shared.port_names.lock()));
+        let (inputs, (declared, withdrawn), restored_at_ms, token) = self.read(|state| {
+            let restored_at_ms = state.lineage().restored_at_ms.max(node.restored_at_ms);
+            let inputs = Inputs {
+                dpid,
+                version: shared.version,
+                is_open_vswitch: status.is_open_vswitch,
+                lacks_port_translation: status.lacks_port_translation,
+                has_guest: node.config.guest.address.is_some(),
+                table: node.config.flow_tables.of(dpid),
+                port_names: Arc::clone(&port_names),
+                level: state.level(),
+                is_restored: restored_at_ms > 0,
+                policy: Arc::clone(state.policy()),
+                entries: Arc::clone(state.entries()),
+                now: now.uptime,
+            };
+            let declared = (state.declared().get(&dpid).cloned(), state.withdrawn(dpid));
+            (inputs, declared, restored_at_ms, state.switches().get(&dpid).map(|it| it.token))
+        });
+        if let Some(last) = self.state.target.while_preparing(&inputs.policy, dpid, token, node) {
             return last;
         }
-        let (shared, config) = (&self.state.shared, &self.io.node.config);
-        let port_names = Arc::clone(&shared.port_names.lock());
-        let now = Now { uptime: self.io.node.clock.elapsed(), unix_ms: unix_ms() };
         self.state.declared.follow_restore(restored_at_ms);
-        let declared =
-            self.state.declared.read(dpid, declared, withdrawn, Arc::clone(&port_names), now);
-        let inputs = Inputs {
-            dpid,
-            version: shared.version,
-            is_open_vswitch: shared.status().is_open_vswitch,
-            lacks_port_translation: shared.status().lacks_port_translation,
-            has_guest: config.guest.address.is_some(),
-            table: config.flow_tables.of(dpid),
-            port_names,
-            level,
-            is_restored: restored_at_ms > 0,
-            policy,
-            entries,
-            now: now.uptime,
-        };
+        let declared = self.state.declared.read(dpid, declared, withdrawn, port_names, now);
         self.state.target.build(declared, inputs)
     }
 
