@@ -130,10 +130,12 @@ impl<P> Copies<P> {
     }
 
     /// Counts a packet-in. It has no position before the first checkpoint.
+    #[inline(always)]
     pub fn stamp_packet(&mut self, frame: &[u8]) -> Option<Stamp> {
         let head = self.head.as_mut()?;
-        *head = Stamp { number: head.number + 1, position: head.position.then(frame) };
-        Some(*head)
+        let stamp = Stamp { number: head.number + 1, position: head.position.then(frame) };
+        *head = stamp;
+        Some(stamp)
     }
 
     /// Counts a checkpoint.
@@ -147,6 +149,7 @@ impl<P> Copies<P> {
     }
 
     /// Keeps the newest entry, which this node does not answer now.
+    #[inline(always)]
     pub fn keep(&mut self, stamp: Stamp, packet: Option<P>, bytes: usize) -> Result<(), Gap> {
         let packets = self.packets + usize::from(packet.is_some());
         if packets <= self.limit.packets && self.bytes + bytes <= self.limit.bytes {
@@ -154,13 +157,18 @@ impl<P> Copies<P> {
             self.queue.push_back((stamp, packet, bytes));
             return Ok(());
         }
+        self.overflow(stamp.number)
+    }
+
+    #[cold]
+    fn overflow(&mut self, number: u64) -> Result<(), Gap> {
         let was_in_step = self.is_in_step();
-        (self.queue, self.packets, self.bytes, self.dropped) =
-            (VecDeque::new(), 0, 0, stamp.number);
+        (self.queue, self.packets, self.bytes, self.dropped) = (VecDeque::new(), 0, 0, number);
         if was_in_step { Err(Gap::Overflow) } else { Ok(()) }
     }
 
     /// Records that this node has answered everything up to an entry.
+    #[inline(always)]
     pub fn answer(&mut self, stamp: Stamp) {
         if !self.is_answered(stamp) {
             self.advance(stamp);
@@ -416,9 +424,17 @@ impl<P> Copies<P> {
             .filter(|_| position != Position::NONE)
     }
 
+    #[inline(always)]
     fn advance(&mut self, to: Stamp) {
+        if !self.queue.is_empty() {
+            self.drop_up_to(to.number);
+        }
+        (self.answered, self.doubted) = (Some(to), None);
+    }
+
+    fn drop_up_to(&mut self, number: u64) {
         while let Some((stamp, packet, bytes)) =
-            self.queue.pop_front_if(|(stamp, ..)| stamp.number <= to.number)
+            self.queue.pop_front_if(|(stamp, ..)| stamp.number <= number)
         {
             self.packets -= usize::from(packet.is_some());
             self.bytes -= bytes;
@@ -427,7 +443,6 @@ impl<P> Copies<P> {
                 doubtful.1.push_back((stamp, packet, bytes));
             }
         }
-        (self.answered, self.doubted) = (Some(to), None);
     }
 }
 

@@ -11,6 +11,7 @@ use openflow::PortNo;
 
 impl Forwarding {
     /// Returns whether a port is an edge port: none of our switches lies between it and its hosts.
+    #[inline(always)]
     pub(super) fn is_edge(&self, port: PortNo) -> bool {
         if self.view.is_link(port) {
             // Foreign bridges may be there, with hosts.
@@ -47,7 +48,8 @@ impl Forwarding {
         if !self.view.has_paths && self.view.ways.is_none() && self.view.is_link(port) {
             self.view.ways = Some(cx.topology.ways(cx.dpid));
         }
-        if cx.directory.is_some() && (is_edge || self.is_in_segment(cx, header, port)) {
+        let is_news = learnt != Learnt::Known || arp.is_some();
+        if is_news && cx.directory.is_some() && (is_edge || self.is_in_segment(cx, header, port)) {
             self.report_host(cx, Sighting::of(station, port, arp), learnt, out);
             if let Some(address) = arp.and_then(|arp| arp.address) {
                 self.addresses.confirm(cx, station, port, address);
@@ -65,6 +67,7 @@ impl Forwarding {
     }
 
     /// Returns whether a replayed frame shows its sender at another place than the cluster knows: the host may have moved since.
+    #[inline(always)]
     pub(super) fn is_outdated(&self, cx: &Context<'_>, header: &Header, port: PortNo) -> bool {
         let place = || cx.directory?.place_of(header.from());
         self.is_replay

@@ -21,7 +21,7 @@ const MAX_FLOWS: usize = 896;
 
 impl SentFlows {
     /// Records a flow; returns whether it is news. `hosts` is the revision of the address table, whose changes delete flows.
-    #[inline]
+    #[inline(always)]
     pub(super) fn insert(&mut self, pair: &PairFlow, now: Duration, hosts: u64) -> bool {
         let moment = (now.as_secs(), now.subsec_millis(), hosts);
         if self.moment != moment || self.digests.len() == MAX_FLOWS {

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 impl Forwarding {
     /// Returns a frame's VLAN; `None` if the ingress port rejects it.
+    #[inline(always)]
     pub(super) fn vlan_of(
         &self,
         cx: &Context<'_>,

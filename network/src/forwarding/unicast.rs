@@ -36,13 +36,15 @@ impl Forwarding {
             return Route::Unknown;
         }
         if let Some(host) = self.hosts.get(header.to()) {
-            let (port, is_new) = (host.port, host.stay(self.now) < SETTLED);
+            let port = host.port;
             let is_open = cx.ports.find_up(port).is_some_and(|(entry, up_since)| {
                 entry.sends() && self.is_settled(up_since) && self.accepts_from(cx, entry)
             });
             return match is_open {
                 false => Route::Unknown,
-                true if is_new && !self.is_edge(in_port) => Route::Provisional(port),
+                true if !self.is_edge(in_port) && host.stay(self.now) < SETTLED => {
+                    Route::Provisional(port)
+                }
                 true => Route::Settled(port),
             };
         }

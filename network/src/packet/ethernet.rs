@@ -119,6 +119,7 @@ impl Hash for Station {
 }
 
 /// Returns whether a frame is one that controllers send themselves: LLDP, a probe or a marker.
+#[inline]
 pub fn is_discovery(frame: &[u8]) -> bool {
     let ethertype = |at: usize| Some(u16::from_be_bytes(*frame.get(at..)?.first_chunk()?));
     let at = if ethertype(12) == Some(0x8100) { 16 } else { 12 };

@@ -379,7 +379,7 @@ impl Checkpoints {
     }
 
     /// Records that the application has answered a packet-in; returns whether a checkpoint must follow at once.
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_answer(&mut self, stamp: Option<Stamp>) -> bool {
         if let Some(stamp) = stamp.filter(|_| self.is_on()) {
             self.copies.answer(stamp);
@@ -399,17 +399,18 @@ impl Checkpoints {
     }
 
     /// Gives a packet-in its position. Discovery frames have none: they may overtake others, and must not be replayed.
-    #[inline]
+    #[inline(always)]
     pub(super) fn stamp(&mut self, packet: &PacketIn) -> Option<Stamp> {
         let counts = self.is_on() && !network::is_discovery(&packet.data);
         counts.then(|| self.copies.stamp_packet(&packet.data)).flatten()
     }
 
     /// Keeps a copy of a packet-in that this node does not answer now.
-    #[inline]
+    #[inline(always)]
     pub(super) fn keep_copy(&mut self, packet: &PacketIn, stamp: Option<Stamp>) -> Result<(), Gap> {
         let bytes = packet.data.len() + PACKET_OVERHEAD;
-        stamp.map_or(Ok(()), |stamp| self.copies.keep(stamp, Some(Packed::of(packet)), bytes))
+        let Some(stamp) = stamp else { return Ok(()) };
+        self.copies.keep(stamp, Some(Packed::of(packet)), bytes)
     }
 
     /// Returns whether this session has yet to receive its first checkpoint.

@@ -21,7 +21,7 @@ pub(crate) enum Packed {
 }
 
 impl Packed {
-    #[inline]
+    #[inline(always)]
     pub(super) fn of(packet: &PacketIn) -> Self {
         let &PacketIn { buffer_id, total_len, reason, table_id, cookie, ref fields, ref data } =
             packet;

@@ -98,6 +98,7 @@ impl<A: App> Seat<A> {
         self.shed_backlog(out);
     }
 
+    #[inline(always)]
     fn keep_copy(&mut self, out: &mut impl Io, packet: &PacketIn, stamp: Option<Stamp>) {
         let stamp =
             stamp.or_else(|| self.delivery.unplaced(packet).filter(|_| !self.gate.is_open()));
@@ -106,6 +107,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Has the application answer a packet-in; returns whether the fence let all of the answer through.
+    #[inline(always)]
     fn process(
         &mut self,
         out: &mut impl Io,
