@@ -23,7 +23,7 @@ pub(crate) enum Kind {
     Path,
     /// By an LLDP frame.
     Cable,
-    /// A cable that has failed while its ports are up. Needs cluster level 5.
+    /// A link that has failed while its ports are up. Needs cluster level 5.
     Failure,
 }
 

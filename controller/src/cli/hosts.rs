@@ -61,13 +61,13 @@ pub(super) async fn links(mut client: Client, common: &Common) -> Result<(), Fai
     };
     let up = links.iter().filter(is_first).map(|link| (link.clone(), "up".to_owned()));
     let down = reply.get_ref().down.iter().cloned().map(|link| {
-        let DownLink { from, from_port, to, to_port, since_ms, silent } = link;
+        let DownLink { from, from_port, to, to_port, since_ms, silent, bridged } = link;
         let state = format!(
             "down{} since {}",
             if silent { " (silent)" } else { "" },
             out::moment(since_ms)
         );
-        (Link { from, from_port, to, to_port, bridged: false }, state)
+        (Link { from, from_port, to, to_port, bridged }, state)
     });
     let columns: &[Column<(Link, String)>] = &[
         ("SWITCH", |it| out::named(&it.0.from)),

@@ -1,4 +1,4 @@
-//! The links between switches, and the cables that are down.
+//! The links between switches, and those that are down.
 //!
 //! ```text
 //!              both directions are lost
@@ -6,13 +6,17 @@
 //!    │                                       ^ each port has gone down
 //!    └──it fails while its ports are up──> closed ──both directions are heard──> up
 //! ```
+//!
+//! A path through a segment returns as soon as one direction is heard, because its ports go on flooding for the hosts there.
 
 use super::apply::{Entry, Outcome};
 use super::{Done, Level, Link, MAX_LINKS, Ownership, Refusal};
 use network::Outage;
-use openflow::Dpid;
+use openflow::{Dpid, PortNo};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+
+type End = (Dpid, PortNo);
 
 /// Links that were found or lost since the last such change.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -24,14 +28,46 @@ pub struct LinkChange {
 }
 
 impl Ownership {
-    /// Returns the cables that are down, until they return or are forgotten.
+    /// Returns the links that are down, until they return or are forgotten.
     pub fn outages(&self) -> &BTreeMap<Link, Outage> {
         &self.later.outages
     }
 
-    /// Returns the links that lead to a closed port.
+    /// Returns the directions of cables that lead to a closed port.
     pub fn closed_links(&self) -> impl Iterator<Item = Link> {
-        self.outages().iter().flat_map(|(cable, outage)| outage.closed(*cable))
+        self.closed(false)
+    }
+
+    /// Returns the same of paths through segments.
+    pub fn closed_paths(&self) -> impl Iterator<Item = Link> {
+        self.closed(true)
+    }
+
+    fn closed(&self, is_bridged: bool) -> impl Iterator<Item = Link> {
+        let of_kind = self.outages().iter().filter(move |(_, it)| it.is_bridged == is_bridged);
+        of_kind.flat_map(|(link, outage)| outage.closed(*link))
+    }
+
+    /// Returns the outage of a cable that has a closed port.
+    fn closed_cable(&self, link: Link) -> Option<&Outage> {
+        self.outages().get(&link.cable()).filter(|it| !it.is_bridged && it.is_closed != [false; 2])
+    }
+
+    /// Returns a port, and the ports that paths join to it.
+    fn around(&self, end: End) -> BTreeSet<End> {
+        self.paths()
+            .iter()
+            .map(|path| path.ends())
+            .filter(|ends| ends.contains(&end))
+            .flatten()
+            .chain([end])
+            .collect()
+    }
+
+    /// Returns whether both ends of a path are in one segment. Every port has a path from the lowest other one.
+    fn is_in_segment(&self, path: Link) -> bool {
+        let [near, far] = path.ends().map(|end| self.around(end));
+        !near.is_disjoint(&far)
     }
 
     /// Returns the paths through a segment that begin at a port which hears no other port.
@@ -71,7 +107,7 @@ impl Entry<'_> {
         change.down.iter().for_each(|link| self.lose(*link));
         let mut found = Vec::new();
         for &link in &change.up {
-            match self.state.outages().get(&link.cable()).filter(|it| it.is_closed != [false; 2]) {
+            match self.state.closed_cable(link) {
                 Some(outage) if self.state.returns(link, outage) => {
                     found.extend([link, link.reversed()])
                 }
@@ -82,35 +118,42 @@ impl Entry<'_> {
                 None => found.extend(self.is_attended(link).then_some(link)),
             }
         }
-        self.end_outages(&found);
+        self.end_outages(&found, |_| true);
         found.into_iter().for_each(|link| self.changes.links |= self.state.links.insert(link));
         Ok(Done::Applied)
     }
 
     pub(super) fn paths(&mut self, change: &LinkChange) -> Outcome {
         check_room(&self.state.later.paths, change)?;
-        for link in &change.down {
-            self.changes.links |= self.state.later.paths.remove(link);
-        }
+        change.down.iter().for_each(|path| self.lose_path(*path));
+        let mut found = Vec::new();
         // Beacons cross a cable too, and one may come before its LLDP frame.
-        let is_closed = |link: &Link| {
-            self.state.outages().get(&link.cable()).is_some_and(|it| it.is_closed != [false; 2])
-        };
-        let found = Vec::from_iter(
-            change.up.iter().copied().filter(|it| self.is_attended(*it) && !is_closed(it)),
-        );
-        self.end_outages(&found);
+        for &path in change.up.iter().filter(|it| self.state.closed_cable(**it).is_none()) {
+            if self.is_attended(path) {
+                found.push(path);
+            } else if self.state.closed_paths().any(|it| it == path) {
+                found.extend([path, path.reversed()]);
+            }
+        }
+        self.end_outages(&found, |outage| !outage.is_bridged);
         found
             .into_iter()
             .for_each(|link| self.changes.links |= self.state.later.paths.insert(link));
+        let mut outages = std::mem::take(&mut self.state.later.outages);
+        outages.retain(|path, outage| !outage.is_bridged || !self.state.is_in_segment(*path));
+        self.state.later.outages = outages;
         Ok(Done::Applied)
     }
 
     pub(super) fn fail_links(&mut self, links: &[Link]) -> Outcome {
         for link in links {
-            if self.state.links.remove(link) | self.state.links.remove(&link.reversed()) {
-                self.state.later.paths.retain(|path| path.cable() != link.cable());
-                self.begin_outage(*link, true);
+            let remove = |all: &mut BTreeSet<Link>| all.remove(link) | all.remove(&link.reversed());
+            let is_cable = remove(&mut self.state.links);
+            if remove(&mut self.state.later.paths) || is_cable {
+                self.begin_outage(
+                    *link,
+                    Outage { is_closed: [true; 2], is_bridged: !is_cable, ..Outage::default() },
+                );
                 self.changes.links = true;
             }
         }
@@ -128,7 +171,9 @@ impl Entry<'_> {
         Vec::from_iter(self.state.links.iter().copied().filter(is_own))
             .into_iter()
             .for_each(|link| self.lose(link));
-        self.changes.links |= self.state.later.paths.extract_if(.., is_own).count() > 0;
+        Vec::from_iter(self.state.paths().iter().copied().filter(is_own))
+            .into_iter()
+            .for_each(|path| self.lose_path(path));
     }
 
     pub(super) fn forget_links(&mut self, dpid: Dpid) {
@@ -144,30 +189,44 @@ impl Entry<'_> {
     fn lose(&mut self, link: Link) {
         if let Some(outage) = self.state.later.outages.get_mut(&link.cable()) {
             self.changes.links |= std::mem::take(&mut outage.is_closed[end_of(link)]);
+            if outage.is_bridged {
+                // The port that is down is probed before it opens.
+                self.changes.links |= std::mem::take(&mut outage.is_closed).contains(&true);
+            }
         } else if self.state.links.remove(&link) {
             self.changes.links = true;
             if !self.state.links.contains(&link.reversed()) {
-                self.begin_outage(link, false);
+                self.begin_outage(link, Outage::default());
             }
         }
     }
 
-    fn begin_outage(&mut self, link: Link, is_closed: bool) {
-        if self.state.level() >= Level::FIFTH && self.state.outages().len() < MAX_LINKS {
-            let outage =
-                Outage { at_ms: self.at_ms, is_closed: [is_closed; 2], ..Outage::default() };
-            self.state.later.outages.insert(link.cable(), outage);
+    fn lose_path(&mut self, path: Link) {
+        if self.state.later.paths.remove(&path) {
+            self.changes.links = true;
+            let is_cable = [path, path.reversed()].iter().any(|it| self.state.links.contains(it));
+            if !is_cable && !self.state.is_in_segment(path) {
+                self.begin_outage(path, Outage { is_bridged: true, ..Outage::default() });
+            }
         }
     }
 
-    /// Ends the outages at the ports of these links. A port may have another neighbour than before.
-    fn end_outages(&mut self, found: &[Link]) {
+    fn begin_outage(&mut self, link: Link, outage: Outage) {
+        if self.state.level() >= Level::FIFTH && self.state.outages().len() < MAX_LINKS {
+            self.state
+                .later
+                .outages
+                .entry(link.cable())
+                .or_insert(Outage { at_ms: self.at_ms, ..outage });
+        }
+    }
+
+    /// Ends the chosen outages at the ports of these links. A port may have another neighbour than before.
+    fn end_outages(&mut self, found: &[Link], is_chosen: fn(&Outage) -> bool) {
         let ports = BTreeSet::from_iter(found.iter().flat_map(|link| link.ends()));
-        let ended = self
-            .state
-            .later
-            .outages
-            .extract_if(.., |cable, _| cable.ends().iter().any(|it| ports.contains(it)));
+        let ended = self.state.later.outages.extract_if(.., |cable, outage| {
+            is_chosen(outage) && cable.ends().iter().any(|it| ports.contains(it))
+        });
         self.changes.links |= ended.count() > 0;
     }
 

@@ -1,7 +1,7 @@
 //! The neighbours of a switch's ports, learnt from discovery frames.
 
 use super::keyring::Reach;
-use super::topology::Topology;
+use super::topology::{End, Topology};
 use crate::Link;
 use openflow::{Dpid, PortNo};
 use std::collections::{BTreeMap, BTreeSet};
@@ -133,7 +133,12 @@ impl Neighbours {
     #[inline]
     pub(crate) fn has_any(&self, port: PortNo) -> bool {
         // Most switches have hosts only.
-        !self.heard.is_empty() && self.at(port).next().is_some()
+        !self.heard.is_empty() && self.search(port)
+    }
+
+    #[inline(never)]
+    fn search(&self, port: PortNo) -> bool {
+        self.at(port).next().is_some()
     }
 
     /// Removes links that were silent for the `age` of the switch that they begin at. Returns the links to withdraw: those, and all but one of each segment.
@@ -170,6 +175,12 @@ impl Neighbours {
     pub(crate) fn ports_to(&self, switches: &BTreeSet<Dpid>) -> BTreeSet<PortNo> {
         let links = self.heard.keys().filter(|(_, from, _)| switches.contains(from));
         links.map(|(port, ..)| *port).collect()
+    }
+
+    /// Forgets one neighbour of `port`, and those that were not heard after it.
+    pub(crate) fn forget(&mut self, port: PortNo, (from, from_port): End) {
+        let last = self.heard.remove(&(port, from, from_port)).map(|it| it.last);
+        self.heard.retain(|key, it| key.0 != port || it.is_known || Some(it.last) > last);
     }
 
     /// Forgets what is at the other end of `port`.

@@ -1,4 +1,4 @@
-//! Cables that are down, and the parts into which they split a network.
+//! Links that are down, and the parts into which they split a network.
 
 use super::topology::{Components, End};
 use crate::Link;
@@ -6,7 +6,7 @@ use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A cable that is down. It goes by its direction that sorts first, and each pair here has that link's `from` first.
+/// A link that is down. It goes by its direction that sorts first, and each pair here has that link's `from` first.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Outage {
     /// Wall clock when it began, in milliseconds since 1970; for people, never compared.
@@ -15,6 +15,8 @@ pub struct Outage {
     pub is_closed: [bool; 2],
     /// Which ends have heard the other again.
     pub has_heard: [bool; 2],
+    /// Whether other bridges lie between its ends. Hosts may be there, so a closed end is closed only to the hosts of other places.
+    pub is_bridged: bool,
 }
 
 impl Outage {

@@ -18,6 +18,7 @@ impl Forwarding {
         let view = View::of(cx, self.view.ways.is_some());
         let before = std::mem::replace(&mut self.view, view);
         self.probes.follow_topology(cx, false, out);
+        self.follow_screening(cx, out);
         self.follow_logical_ports(cx, out);
         self.guard.reset();
         self.pipeline.follow_tree(cx, &before, &self.view);

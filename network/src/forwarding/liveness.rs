@@ -10,9 +10,11 @@
 //!
 //! A missing echo only raises a doubt, because a full link, a busy node and a hand-over can all lose or delay it. The port's counter
 //! decides. Each owner so judges the direction towards its own switch, and either verdict takes the whole cable out of use.
+//!
+//! The way through a segment to one other port is watched like a cable. Hosts keep the counter going there, so the echoes decide.
 
 use super::probes::echo_request;
-use crate::discovery::topology::End;
+use crate::discovery::keyring::Reach;
 use crate::{AppEvent, Context, Link, Out};
 use openflow::{
     Message, MultipartReplyBody, MultipartRequest, MultipartRequestBody, PortNo, PortState, Xid,
@@ -34,6 +36,7 @@ pub(super) struct Liveness {
 struct Cable {
     /// The direction towards this switch.
     link: Link,
+    reach: Reach,
     /// Whether the log has it as failed.
     is_closed: bool,
     /// Whether it is known only from before this term.
@@ -75,12 +78,17 @@ impl Liveness {
     /// Adopts the cables of the topology. They are inherited at the beginning of a term.
     pub(super) fn follow(&mut self, cx: &Context<'_>, is_inherited: bool) {
         let before = std::mem::take(&mut self.cables);
-        let open = cx.topology.cables(cx.dpid).map(|cable| (cable, false));
-        let closed = cx.topology.closed(cx.dpid).map(|cable| (cable, true));
-        for ((to_port, (from, from_port)), is_closed) in open.chain(closed) {
+        let (topology, dpid) = (cx.topology, cx.dpid);
+        // A port that has lost only a part of its segment watches the rest.
+        let all = (topology.screened(dpid).map(|it| (it, Reach::Segment, true)))
+            .chain(topology.bridged(dpid).map(|it| (it, Reach::Segment, false)))
+            .chain(topology.cables(dpid).map(|it| (it, Reach::Cable, false)))
+            .chain(topology.closed(dpid).map(|it| (it, Reach::Cable, true)));
+        for ((to_port, (from, from_port)), reach, is_closed) in all {
             let link = Link { from, from_port, to: cx.dpid, to_port };
             let new = Cable {
                 link,
+                reach,
                 is_closed,
                 is_inherited,
                 heard_at: cx.now,
@@ -89,8 +97,9 @@ impl Liveness {
                 doubt: None,
                 reported_at: None,
             };
-            let known =
-                before.get(&to_port).filter(|it| (it.link, it.is_closed) == (link, is_closed));
+            let known = before
+                .get(&to_port)
+                .filter(|it| (it.link, it.reach, it.is_closed) == (link, reach, is_closed));
             self.cables.insert(to_port, known.copied().unwrap_or(new));
         }
     }
@@ -112,7 +121,8 @@ impl Liveness {
 
     #[inline]
     pub(super) fn is_closed(&self, port: PortNo) -> bool {
-        !self.cables.is_empty() && self.cables.get(&port).is_some_and(|cable| cable.is_closed)
+        !self.cables.is_empty()
+            && self.cables.get(&port).is_some_and(|it| it.is_closed && it.reach == Reach::Cable)
     }
 
     /// Returns whether a port is not known to have a fault.
@@ -124,9 +134,9 @@ impl Liveness {
         self.cables.values().all(|cable| cable.has_echo && cable.doubt.is_none())
     }
 
-    /// Returns the other end of a port's cable.
-    pub(super) fn peer(&self, port: PortNo) -> Option<End> {
-        self.cables.get(&port).map(|cable| cable.link.ends()[0])
+    /// Returns the link that is watched at a port.
+    pub(super) fn watched(&self, port: PortNo) -> Option<(Link, Reach)> {
+        self.cables.get(&port).map(|cable| (cable.link, cable.reach))
     }
 
     /// Records that a discovery frame has crossed `link`. For an echo, `asked_ms` is the time of its request.
@@ -206,9 +216,12 @@ impl Liveness {
             cable.reported_at = Some(cx.now);
             match (cable.is_closed, is_stale) {
                 (true, _) => out.tell(AppEvent::LinkLost(link)),
-                (false, true) => [link, link.reversed()]
-                    .into_iter()
-                    .for_each(|it| out.tell(AppEvent::LinkLost(it))),
+                (false, true) => [link, link.reversed()].into_iter().for_each(|it| {
+                    out.tell(match cable.reach {
+                        Reach::Cable => AppEvent::LinkLost(it),
+                        Reach::Segment => AppEvent::PathLost(it),
+                    })
+                }),
                 (false, false) => out.tell(AppEvent::LinkFailed(link)),
             }
         }
@@ -222,13 +235,13 @@ impl Cable {
     }
 
     fn is_silent(&self, cx: &Context<'_>) -> bool {
-        self.doubt.is_some_and(|doubt| match self.has_echoes(cx) {
-            true => {
-                doubt.idle >= MAX_IDLE
-                    || doubt.unheard >= MAX_UNHEARD
-                        && cx.topology.unattended().contains(&self.link.from)
-            }
-            false => doubt.idle >= MAX_IDLE_REACTIVE,
+        let (has_echoes, is_bridged) = (self.has_echoes(cx), self.reach == Reach::Segment);
+        let limit = if has_echoes { MAX_IDLE } else { MAX_IDLE_REACTIVE };
+        let is_unattended = has_echoes && cx.topology.unattended().contains(&self.link.from);
+        self.doubt.is_some_and(|it| {
+            it.idle >= limit
+                || is_bridged && it.unheard >= limit
+                || is_unattended && it.unheard >= MAX_UNHEARD
         })
     }
 }

@@ -68,6 +68,7 @@ mod plan;
 pub(crate) mod probes;
 mod proxy_arp;
 mod recent;
+mod screening;
 mod sections;
 mod sent;
 mod snooping;
@@ -105,6 +106,7 @@ use openflow::{
 use paths::Paths;
 use plan::Pipeline;
 use probes::{HOLD_DOWN, Probes};
+use screening::Screening;
 use sent::SentFlows;
 use snooping::Snooping;
 use std::time::Duration;
@@ -119,6 +121,7 @@ pub struct Forwarding {
     hosts: Hosts,
     probes: Probes,
     guard: LoopGuard,
+    screening: Screening,
     term: Option<Term>,
     /// The last owner's state, kept until a call supplies the time and the ports.
     inherited: Option<State>,
@@ -173,6 +176,7 @@ impl Forwarding {
             hosts: Hosts::new(seed),
             probes: Probes::default(),
             guard: LoopGuard::new(seed),
+            screening: Screening::default(),
             term: None,
             inherited: None,
             is_replay: false,
@@ -420,6 +424,7 @@ impl Forwarding {
             self.report_flaps(out);
         }
         self.probes.expire(cx, out);
+        self.screening.expire(self.now);
         self.report_loops(cx, out);
         self.check_addresses(cx, out);
         self.report_switching(out);
@@ -454,6 +459,7 @@ impl Forwarding {
     fn begin(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.stale_flows_until = self.now + Duration::from_secs(HARD_TIMEOUT_S.into());
         self.view = View::of(cx, false);
+        self.screening = Screening::of(cx);
         self.vlans = cx.vlans.clone();
         self.probes.follow_topology(cx, true, out);
         self.paths = Paths::new(cx.topology.routes(cx.dpid));
@@ -520,6 +526,7 @@ impl Forwarding {
                 return self.probes.echo(cx, in_port, &packet.data);
             }
             let found = self.probes.broadcast_probe(cx, in_port, &packet.data)?;
+            self.probe_if_screened(cx, in_port, out);
             return self.discovered(cx, found, out);
         }
         if header.src.is_multicast() {
@@ -537,6 +544,9 @@ impl Forwarding {
         header.vlan = self.vlan_of(cx, &header, in_port).ok_or(DropReason::OtherVlan)?;
         if self.pipeline.is_unchecked(packet, self.now) {
             return Err(DropReason::Unchecked);
+        }
+        if self.is_screened(in_port) {
+            self.screen(cx, &header, (packet, in_port), out)?;
         }
         let is_copy = Stage::of(packet.cookie) == Some(Stage::Copy)
             || cx.setup.flows.mirrors.contains(&packet.cookie);
@@ -603,7 +613,24 @@ impl Forwarding {
         port: PortNo,
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
-        let retag = self.retag(cx, header, port).ok_or(DropReason::OtherVlan)?;
+        if cx.vlans.is_empty() {
+            self.send_flow(header, packet, [in_port, port], &[], out);
+        } else {
+            let retag = self.retag(cx, header, port).ok_or(DropReason::OtherVlan)?;
+            self.send_flow(header, packet, [in_port, port], &retag, out);
+        }
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn send_flow(
+        &mut self,
+        header: &Header,
+        packet: &PacketIn,
+        [in_port, port]: [PortNo; 2],
+        retag: &[Action],
+        out: &mut dyn Out,
+    ) {
         self.stats.forwarded += 1;
         let pair = pair(header, in_port, port, packet.buffer_id);
         let is_news = self.sent.insert(&pair, self.now, self.hosts.revision());
@@ -617,7 +644,6 @@ impl Forwarding {
         if !is_news || packet.buffer_id == BufferId::NO_BUFFER {
             send_packet(packet, in_port, retag, port, out);
         }
-        Ok(())
     }
 
     fn forward_once(
@@ -634,7 +660,7 @@ impl Forwarding {
         }
         let retag = self.retag(cx, header, port).ok_or(DropReason::OtherVlan)?;
         self.stats.forwarded += 1;
-        send_packet(packet, in_port, retag, port, out);
+        send_packet(packet, in_port, &retag, port, out);
         Ok(())
     }
 
@@ -715,18 +741,22 @@ impl Term {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn send_packet(
     packet: &PacketIn,
     in_port: PortNo,
-    retag: Vec<Action>,
+    retag: &[Action],
     out_port: PortNo,
     out: &mut dyn Out,
 ) {
     if retag.is_empty() {
         out.answer(Answer::Forward { packet, in_port, out_port });
     } else {
-        out.send(&packet_out(packet, in_port, retag.into_iter().chain([Action::output(out_port)])));
+        out.send(&packet_out(
+            packet,
+            in_port,
+            retag.iter().cloned().chain([Action::output(out_port)]),
+        ));
     }
 }
 

@@ -133,7 +133,7 @@ impl Pipeline {
     }
 
     /// Returns whether a packet-in has missed the rules, because they were not at the switch yet.
-    #[inline]
+    #[inline(always)]
     pub(super) fn is_unchecked(&self, packet: &PacketIn, now: Duration) -> bool {
         self.has_rules
             && self.confirmed.is_none_or(|(_, since)| now < since + IN_FLIGHT)
@@ -463,6 +463,7 @@ impl Forwarding {
             is_spare,
             is_blocked,
             bond,
+            senders: self.senders_at(port),
         }
     }
 }

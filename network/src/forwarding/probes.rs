@@ -11,6 +11,7 @@ use crate::discovery::broadcast::{BroadcastProbe, ECHO_REPLY, ECHO_REQUEST, sour
 use crate::discovery::keyring::{Reach, Rejection, Signed, WINDOW};
 use crate::discovery::lldp::{self, Lldp};
 use crate::discovery::neighbours::{Neighbours, NewLink};
+use crate::discovery::topology::End;
 use crate::stats::DropReason;
 use crate::{AppEvent, Context, Link, Out, PortEntry};
 use bytes::Bytes;
@@ -51,7 +52,7 @@ const ECHO_EVERY: Duration = Duration::from_millis(250);
 /// Time between discovery frames by a port that is held down.
 const PROBE_EVERY: Duration = Duration::from_millis(100);
 /// Time between discovery frames otherwise.
-const ANNOUNCE_EVERY: Duration = Duration::from_secs(3);
+pub(super) const ANNOUNCE_EVERY: Duration = Duration::from_secs(3);
 
 impl Probes {
     /// Probes the ports that are due: often during hold-down, once at its end, and periodically afterwards. `is_settled` maps the time
@@ -130,12 +131,11 @@ impl Probes {
                 && cx.keys.check(&it.signed, Reach::Segment, cx.now).is_ok()
         };
         let asked_ms = probe.filter(is_own).ok_or(DropReason::Reserved)?.signed.origin.at_ms;
-        if let Some((from, from_port)) = self.liveness.peer(in_port)
-            && frame[6..].starts_with(&source_address(from, from_port).0)
+        if let Some((link, reach)) = self.liveness.watched(in_port)
+            && frame[6..].starts_with(&source_address(link.from, link.from_port).0)
         {
-            let link = Link { from, from_port, to: cx.dpid, to_port: in_port };
             self.liveness.hear(link, Some(asked_ms), cx.now);
-            self.neighbours.learn(link, Reach::Cable, Some(cx.now + HOLD_DOWN), cx.now);
+            self.neighbours.learn(link, reach, Some(cx.now + HOLD_DOWN), cx.now);
             return Ok(());
         }
         self.neighbours.renew(in_port, cx.topology.unattended(), cx.now);
@@ -156,6 +156,16 @@ impl Probes {
     /// Sends frames out of every port at the next opportunity.
     pub(super) fn announce_anew(&mut self) {
         self.announced.clear();
+    }
+
+    /// Does the same for one port, unless it has just sent some.
+    pub(super) fn announce_soon(&mut self, port: PortNo, now: Duration) {
+        self.announced.retain(|at, (last, _)| *at != port || now < *last + PROBE_EVERY);
+    }
+
+    /// Forgets a neighbour in a segment that has failed.
+    pub(super) fn forget_neighbour(&mut self, port: PortNo, peer: End) {
+        self.neighbours.forget(port, peer);
     }
 
     /// Handles an LLDP frame.
@@ -310,6 +320,7 @@ impl Probes {
     }
 
     /// Returns whether discovery frames of a switch have come in by a port, or its cable has failed and may return.
+    #[inline(always)]
     pub(super) fn has_neighbour(&self, port: PortNo) -> bool {
         self.neighbours.has_any(port)
             || self.echoes.contains_key(&port)
@@ -327,6 +338,7 @@ impl Probes {
 
     /// Returns whether to drop frames from a port that has a neighbour but may not be a link. The neighbour's owner may learn of the
     /// link first, but level-1 nodes do not flood to it either.
+    #[inline(always)]
     pub(super) fn refuses(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
         let port = entry.port.port_no;
         self.neighbours.has_any(port)

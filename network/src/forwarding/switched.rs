@@ -27,6 +27,10 @@ impl Forwarding {
         (egress, is_copy): (Egress, bool),
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
+        // The switch still screens this port, and so has not let the frame in.
+        if Stage::of(packet.cookie) == Some(Stage::Port) {
+            return Err(DropReason::Blocked);
+        }
         let (is_switched, is_for_gateway) =
             (self.pipeline.is_switched(), header.dst == GATEWAY_MAC);
         let (is_gateway, arp) = (

@@ -13,6 +13,7 @@ use crate::policy::rules::selector::control_packets;
 use crate::{GATEWAY_MAC, PortVlans, Vlans};
 use openflow::nicira::Bundle;
 use openflow::{Action, Dpid, MacAddr, NiciraAction, PortNo, TableId, key};
+use std::collections::BTreeSet;
 
 /// What a port that is up does.
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
@@ -38,6 +39,8 @@ pub(crate) struct Role {
     pub(crate) is_blocked: bool,
     /// The members of its bond that are up. The first stands for all.
     pub(crate) bond: Vec<PortNo>,
+    /// The senders whose frames it takes, unless it takes all. The controller gets the frames of others.
+    pub(crate) senders: Option<BTreeSet<MacAddr>>,
 }
 
 /// Priorities of [`Stage::Port`].
@@ -45,6 +48,7 @@ pub(super) const ECHO: u16 = 400;
 const DISCOVERY: u16 = 300;
 const RESERVED: u16 = 200;
 pub(super) const ADMITTED: u16 = 100;
+const SCREENED: u16 = 1;
 /// `NX_BD_ALG_HRW` and `NX_HASH_FIELDS_SYMMETRIC_L3`, which keeps the fragments of a datagram together.
 pub(super) const HIGHEST_RANDOM_WEIGHT: u16 = 1;
 pub(super) const BY_ADDRESSES: u16 = 6;
@@ -72,7 +76,13 @@ impl Role {
                 .chain(tagged)
                 .map(|(frames, vlan)| (ADMITTED + 1, self.frames().and(&frames), set_vlan(vlan))),
         );
-        all
+        let Some(senders) = &self.senders else { return all };
+        let of = |sender: MacAddr| {
+            all.iter().cloned().map(move |(priority, frames, vlan)| {
+                (priority, frames.with(key::ETH_SRC, sender), vlan)
+            })
+        };
+        senders.iter().copied().flat_map(of).collect()
     }
 
     pub(super) fn frames(&self) -> Cube {
@@ -178,6 +188,9 @@ fn add_ingress(at: Layout, role: &Role, vlans: &Vlans, flows: &mut Flows) {
         [(Flag::Edge, role.learns), (Flag::Link, role.is_link), (Flag::Gateway, role.learns)];
     let flags =
         set_forwarding_flags(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag));
+    if role.senders.is_some() {
+        flows.add(at.flow(Stage::Port, SCREENED, &role.frames(), [at.ask_controller()]));
+    }
     for (priority, frames, vlan) in role.admitted(vlans) {
         flows.add(at.flow(
             Stage::Port,

@@ -123,3 +123,12 @@ fn short_terms_add_up() {
         failure(&mut bench, DEAD, 7).is_some()
     }));
 }
+
+#[test]
+fn the_hosts_of_a_segment_do_not_hide_its_failure() {
+    let mut bench = owner(&[]);
+    bench.topology = Topology::with_segments([], [incoming(), incoming().reversed()])
+        .with_spares([(Dpid(2), [].into())].into());
+    assert_eq!(failure(&mut bench, SOUND, 50), None);
+    assert!(failure(&mut bench, Cable { echoes: false, ..SOUND }, 22).is_some());
+}

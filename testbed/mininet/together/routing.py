@@ -5,12 +5,14 @@ import itertools
 import json
 import socket
 import time
+from contextlib import ExitStack
 
 from baton import wait_until
 from demos.site import paced
-from harness import kill, sent, set_link, sh
+from harness import kill, say, sent, set_link, sh
 
 from together.campus import Campus, carries, receive, run
+from together.streams import Stream
 
 
 def spines(_):
@@ -143,16 +145,45 @@ def transfers(_):
                     assert receive(far)
 
 
-def segments(_):
-    """A spare segment takes over from one that works in one direction."""
-    with Campus("h1-s1 h2-s2 h3-s1 h3-s2 h4-s1 h4-s2", h1=10, h2=10) as net:
-        for count, name in (2, "h3"), (4, "h4"):
-            run(net[name], "ip link add name lan up type bridge", *(f"ip link set {it} master lan" for it in net[name].intfNames()))
-            wait_until("the segment", lambda count=count: len(net.cluster.ask("link", "list")["links"]) == count)
-        net.await_pings("h1", "10.0.10.2")
-        sh("tc qdisc add dev s1-eth2 root pfifo limit 0")
-        wait_until("the alarm", lambda: "link-failed" in net.problems())
-        net.await_pings("h1", "10.0.10.2")
+def segments(is_short):
+    """A segment fails with its ports up, and returns. A spare segment takes over, or the port at the other end of a cable serves its host h5."""
+    for spare in "h4-s1 h4-s2", "s1-s2":
+        with Campus(f"h1-s1 h2-s2 h3-s1 h3-s2 h5-h3 {spare}", h1=10, h2=10) as net, ExitStack() as stack:
+            links = lambda net=net: net.cluster.ask("link", "list")
+            for switch in net.file["switches"].values():
+                switch["ports"].append("port=2,tag=10")
+            net.declare()
+            for count, name in ((2, "h3"), (4, "h4")) if "h4" in spare else ((4, "h3"),):
+                run(net[name], "ip link add name lan up type bridge", *(f"ip link set {it} master lan" for it in net[name].intfNames()))
+                wait_until("the segment", lambda count=count, links=links: len(links()["links"]) == count)
+            net["h5"].setIP("10.0.10.5/24")
+            net.await_pings("h1", "10.0.10.2", "10.0.10.5")
+            ends = [("h1", "h2", 2), ("h2", "h1", 1), ("h1", "h2", 255), ("h2", "h1", 255), ("h5", "h1", 255), ("h1", "h5", 5)]
+            streams = [stack.enter_context(Stream(net[near], net[far], f"10.0.10.{to}", port, 0.01)) for port, (near, far, to) in enumerate(ends, 6000)]
+            fail_segment(net, streams, is_short)
+            sh("tc qdisc add dev s1-eth2 root pfifo limit 0")
+            wait_until("the alarm", lambda net=net: "link-failed" in net.problems())
+            net.await_pings("h1", "10.0.10.2")
+
+
+def fail_segment(net, streams, is_short):
+    def mute(verb, down):
+        sh(f"tc qdisc {verb} dev s1-eth2 root pfifo limit 0")
+        run(net["h3"], f"tc qdisc {verb} dev h3-eth0 root pfifo limit 0")
+        wait_until("the list", lambda: [(it["bridged"], it["silent"]) for it in net.cluster.ask("link", "list")["down"]] == down)
+        wait_until("the alarms", lambda: ("link-failed" in net.problems()) == bool(down))
+        for stream in streams:
+            stream.until_flowing()
+
+    for stream in streams:
+        stream.until_flowing(5)
+    began = time.time()
+    mute("add", [(True, True)])
+    mute("del", [])
+    pauses, repeated = [round(it.gap(began)[0], 2) for it in streams], [it.repeated() for it in streams]
+    say(f"pauses in seconds: {pauses}")
+    assert not any(repeated), repeated
+    assert is_short or max(pauses) < 3
 
 
 PARTS = spines, uplinks, neighbours, transfers, segments

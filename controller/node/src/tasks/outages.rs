@@ -63,9 +63,13 @@ fn causes(state: &Ownership) -> BTreeMap<(Subject, AlarmKind), (String, u32)> {
         let text = format!("the network is split: {who} no path to the other switches; next: repair or forget the links that are down: baton link list");
         ((Subject::Switch(part[0]), AlarmKind::NetworkSplit), (text, ROUNDS))
     });
-    let one_way = state.one_way_paths().into_iter().filter(|path| is_connected(&path.to)).map(|path| {
-let text = format!("its frames reach port {} of switch {} through other bridges, and none come back; next: check those bridges and their cables", path.to_port, Named(path.to));
-((Subject::Port(path.from, path.from_port), AlarmKind::LinkFailed), (text, ROUNDS_OF_SEGMENT))
-});
+    let one_way = state.one_way_paths().into_iter().filter(|path| is_connected(&path.to));
+    let one_way = one_way.map(|path| {
+        let text = format!(
+            "its frames reach port {} of switch {} through other bridges, and none come back; next: check those bridges and their cables",
+            path.to_port, Named(path.to)
+        );
+        ((Subject::Port(path.from, path.from_port), AlarmKind::LinkFailed), (text, ROUNDS_OF_SEGMENT))
+    });
     failed.chain(one_way).chain(split).collect()
 }

@@ -23,7 +23,10 @@ pub(crate) async fn run(
         }
         let (graph, spares) = consensus.read(|state| {
             let (links, paths) = (state.links().clone(), state.paths().clone());
-            let closed = BTreeSet::from_iter(state.closed_links());
+            let closed = (
+                BTreeSet::from_iter(state.closed_links()),
+                BTreeSet::from_iter(state.closed_paths()),
+            );
             (
                 (links, paths, closed, state.one_way_paths(), state.level(), state.unattended()),
                 state.spares(),
@@ -45,7 +48,7 @@ pub(crate) async fn run(
             false => Topology::new(links),
         };
         let next = next
-            .with_closed(closed)
+            .with_closed(closed.0, closed.1)
             .with_unattended(unattended)
             .with_spares(spares)
             .after(&topology.borrow());

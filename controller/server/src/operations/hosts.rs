@@ -71,7 +71,7 @@ impl Operations {
         proto::ListLinksReply { answered_by, applied, links: links.collect(), down }
     }
 
-    /// Forgets a cable that is down; returns what was known of it.
+    /// Forgets a link that is down; returns what was known of it.
     pub(crate) async fn forget_link(
         &self,
         call: Attributed<proto::ForgetLinkRequest>,
@@ -182,6 +182,7 @@ fn down_link_of((cable, outage): (&Link, &Outage)) -> proto::DownLink {
         to_port,
         since_ms: outage.at_ms,
         silent: outage.is_closed.contains(&true),
+        bridged: outage.is_bridged,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Cables that are down.
+//! Links that are down.
 
 use super::*;
 
@@ -54,4 +54,24 @@ fn an_outage_goes_with_its_switch() {
     assert_eq!(tell(&mut replica, &[], &[]), [0, 1, 0]);
     replica.apply(Op::Forget { dpid: FAR, reason: String::new() }).unwrap();
     assert_eq!(tell(&mut replica, &[], &[]), [0, 0, 0]);
+}
+
+#[test]
+fn a_failed_path_is_kept_until_its_ends_share_a_segment() {
+    let (mut replica, [there, _]) = linked(Level::FIFTH);
+    let path = |from, to| Link { from_port: PortNo(from), to_port: PortNo(to), ..there };
+    let mut after = |op| {
+        replica.apply(op).unwrap();
+        assert_eq!(replica.0.closed_links().count(), 0);
+        [replica.0.outages().len(), replica.0.closed_paths().count()]
+    };
+    let found = |path| Op::Paths(LinkChange { up: vec![path], down: Vec::new() });
+    let lost = |path| Op::Paths(LinkChange { up: Vec::new(), down: vec![path] });
+    after(found(path(20, 21)));
+    assert_eq!(after(Op::FailLinks(vec![path(20, 21)])), [1, 2]);
+    assert_eq!(after(found(path(20, 22))), [1, 2], "the rest of the segment");
+    assert_eq!(after(found(Link { from: FAR, ..path(22, 21) })), [0, 0]);
+    after(found(path(20, 21)));
+    assert_eq!(after(lost(path(20, 21))), [0, 0], "a path that the segment does not need");
+    assert_eq!(after(lost(path(20, 22))), [1, 0]);
 }

@@ -47,6 +47,8 @@ pub struct Topology {
     has_open_spares: bool,
     /// Ports whose cable has failed while they stayed up, each with its other end.
     closed: BTreeMap<End, End>,
+    /// The same of segments.
+    screened: BTreeMap<End, End>,
 }
 
 pub(crate) type End = (Dpid, PortNo);
@@ -122,16 +124,37 @@ impl Topology {
         Self { unattended, ..self }
     }
 
-    /// Returns the same graph, in which these links are down, and the ports that they end at take no hosts and no floods.
+    /// Returns the same graph, in which these `links` and `paths` have failed at ports that are up. The port of such a link takes no
+    /// hosts and no floods, and that of a path takes only its own hosts.
     #[must_use]
-    pub fn with_closed(self, links: BTreeSet<Link>) -> Self {
-        let digest = if links.is_empty() {
+    pub fn with_closed(self, links: BTreeSet<Link>, paths: BTreeSet<Link>) -> Self {
+        let digest = if links.is_empty() && paths.is_empty() {
             self.digest
         } else {
-            self.digest ^ stable_digest(&BTreeSet::new(), &links)
+            self.digest ^ stable_digest(&links, &paths).rotate_left(1)
         };
-        let closed = links.into_iter().map(Link::ends).map(|[from, to]| (to, from)).collect();
-        Self { closed, digest, ..self }
+        let [closed, screened] = [links, paths]
+            .map(|all| all.into_iter().map(Link::ends).map(|[from, to]| (to, from)).collect());
+        Self { closed, screened, digest, ..self }
+    }
+
+    /// Returns the ports of a switch whose segment has failed, each with an end that it has lost.
+    pub(crate) fn screened(&self, dpid: Dpid) -> impl Iterator<Item = (PortNo, End)> {
+        self.screened.range(ports_of(dpid)).map(|((_, port), peer)| (*port, *peer))
+    }
+
+    /// Returns the ports of a switch that are in a segment, each with another port there that both sends and hears.
+    pub(crate) fn bridged(&self, dpid: Dpid) -> impl Iterator<Item = (PortNo, End)> {
+        let heard_at = |end: End| {
+            self.paths_at(end.0, end.1)
+                .map(Link::ends)
+                .find(|[from, to]| *to == end && *from != end)
+                .map(|[from, _]| from)
+        };
+        let ports = self.ends.range(ports_of(dpid)).filter(|(_, wire)| wire.links.is_empty());
+        ports.filter_map(move |(end, _)| {
+            Some((end.1, heard_at(*end).filter(|peer| heard_at(*peer).is_some())?))
+        })
     }
 
     /// Returns the closed ports of a switch, each with the other end of its cable.

@@ -1,0 +1,126 @@
+//! Ports whose segment has failed while they stayed up.
+//!
+//! Hosts may be on both sides of the failure, so these ports go on flooding. When the segment returns, a flood that leaves by one of
+//! them enters by another. A *screened* port therefore takes only the frames of its own hosts. The host of another place becomes its
+//! own only after a beacon has had the time to show a loop.
+
+use super::Forwarding;
+use super::probes::ANNOUNCE_EVERY;
+use crate::discovery::topology::End;
+use crate::packet::ethernet::Header;
+use crate::packet::resolution::ArpMessage;
+use crate::pipeline::Stage;
+use crate::{AppEvent, Context, DropReason, GATEWAY_MAC, Out, Station};
+use openflow::{MacAddr, PacketIn, PortNo};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// The screened ports of one switch.
+#[derive(Debug, Default)]
+pub(super) struct Screening {
+    /// Each with an end that it has lost.
+    ports: BTreeMap<PortNo, End>,
+    /// Since when hosts of other places have been heard at them.
+    strangers: BTreeMap<(PortNo, Station), Duration>,
+}
+
+const ADMIT_AFTER: Duration = ANNOUNCE_EVERY.saturating_add(Duration::from_secs(1));
+const FORGET_AFTER: Duration = Duration::from_secs(300);
+const MAX_STRANGERS: usize = 4_096;
+
+impl Screening {
+    pub(super) fn of(cx: &Context<'_>) -> Self {
+        Self { ports: cx.topology.screened(cx.dpid).collect(), strangers: BTreeMap::new() }
+    }
+
+    pub(super) fn expire(&mut self, now: Duration) {
+        self.strangers.retain(|_, since| now < *since + FORGET_AFTER);
+    }
+
+    /// Returns whether the host of another place has been heard at a port for long enough.
+    fn admits(&mut self, stranger: (PortNo, Station), now: Duration) -> bool {
+        if self.strangers.len() < MAX_STRANGERS {
+            self.strangers.entry(stranger).or_insert(now);
+        }
+        self.strangers
+            .extract_if(stranger..=stranger, |_, since| now >= *since + ADMIT_AFTER)
+            .count()
+            > 0
+    }
+}
+
+impl Forwarding {
+    #[inline(always)]
+    pub(super) fn is_screened(&self, port: PortNo) -> bool {
+        let ports = &self.screening.ports;
+        !ports.is_empty()
+            && ports.contains_key(&port)
+            && (self.is_edge(port) || !self.view.is_link(port))
+    }
+
+    /// Returns the senders that a port takes, unless it takes all.
+    pub(super) fn senders_at(&self, port: PortNo) -> Option<BTreeSet<MacAddr>> {
+        let own = self.hosts.iter().filter(|(_, host)| host.port == port);
+        self.is_screened(port).then(|| own.map(|(station, _)| station.address).collect())
+    }
+
+    /// Forgets the hosts of a segment that has just failed, because they may be on either side.
+    pub(super) fn follow_screening(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let before = std::mem::replace(&mut self.screening, Screening::of(cx));
+        if before.ports != self.screening.ports {
+            self.probes.announce_anew();
+        }
+        for (port, peer) in self.screening.ports.clone() {
+            if before.ports.get(&port) == Some(&peer) {
+                continue;
+            }
+            self.probes.forget_neighbour(port, peer);
+            let mut stations = self.forget_port(port, out);
+            let place = |station: &Station| cx.directory?.find(*station).map(|it| it.place());
+            stations.retain(|it| place(it) == Some((cx.dpid, port)));
+            if !stations.is_empty() {
+                out.tell(AppEvent::Unplugged(stations));
+            }
+        }
+    }
+
+    /// Sends a beacon by a port whose segment may have returned.
+    pub(super) fn probe_if_screened(&mut self, cx: &Context<'_>, port: PortNo, out: &mut dyn Out) {
+        if self.is_screened(port) {
+            self.probes.announce_soon(port, self.now);
+            self.announce(cx, out);
+        }
+    }
+
+    /// Checks a frame from a screened port.
+    #[cold]
+    pub(super) fn screen(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        (packet, port): (&PacketIn, PortNo),
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        let sender = header.from();
+        let known = || cx.directory?.find(sender).map(|it| it.place());
+        let place = self.hosts.find(sender).map(|port| (cx.dpid, port)).or_else(known);
+        // A dead switch has no owner that forgets the hosts at its end.
+        let lost =
+            self.screening.ports.get(&port).filter(|end| cx.topology.unattended().contains(&end.0));
+        let is_stranger = place.is_some_and(|it| it != (cx.dpid, port) && Some(&it) != lost);
+        if header.src == GATEWAY_MAC
+            || !self.is_edge(port) && place != Some((cx.dpid, port))
+            || is_stranger && !self.screening.admits((port, sender), self.now)
+        {
+            self.probe_if_screened(cx, port, out);
+            return Err(DropReason::Blocked);
+        }
+        if Stage::of(packet.cookie) != Some(Stage::Port) {
+            return Ok(());
+        }
+        // The frame has not passed the later stages, which may lead to a middlebox.
+        self.learn(cx, header, port, ArpMessage::parse(header, &packet.data), out);
+        self.pipeline.note_new(cx, sender);
+        Err(DropReason::NotSettled)
+    }
+}
