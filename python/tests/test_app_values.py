@@ -17,7 +17,7 @@ from baton.app.values import decode, encode
 LEAVES = [
     *(None, True, 0, 2**100, -0.0, 1.0, 1e300, float("inf"), float("nan"), "", "$py", '{"$py":', "é", b"\0\xff"),
     *(ip_address("::1"), ip_network("10.0.0.0/8"), datetime.datetime(2026, 1, 2, 3), datetime.timedelta(seconds=1.5)),
-    *(Link(1, 2, 3, 4), Port(1, "eth1", True), frozenset([1])),
+    *(Link(1, 2, 3, 4), Port(1, "eth1", True), frozenset([1]), HTTPStatus.OK),
 ]
 
 
@@ -41,7 +41,7 @@ def test_numpy_keeps_its_values() -> None:
     assert repr(decode(encode(numpy.eye(2, dtype="uint8")))) == repr(numpy.eye(2, dtype="uint8"))
 
 
-@pytest.mark.parametrize("value", [HTTPStatus.OK, defaultdict(lambda: 1), range(3)])
+@pytest.mark.parametrize("value", [defaultdict(lambda: 1), range(3)])
 def test_the_error_names_a_value_that_would_change(value: object) -> None:
     with pytest.raises(TypeError, match=type(value).__name__):
         encode({"inner": [value]})

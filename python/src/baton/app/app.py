@@ -120,6 +120,8 @@ class App(Handlers):
         self.cluster = ClusterHandlers()
         self.workers: dict[str, Callable[[Any], object]] = {}
         self._oldest = oldest
+        # The modules as they were when its file was loaded. They have the classes of stored values.
+        self._modules: dict[str, object] = {}
 
     @property
     def oldest(self) -> int:

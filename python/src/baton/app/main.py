@@ -13,6 +13,7 @@ import traceback
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 from typing import NoReturn
 
 import grpc
@@ -21,7 +22,10 @@ from baton.errors import BatonError
 from baton.tls import context_of
 
 from . import app_pb2 as pb
+from . import classes, terminal
 from .app import App
+from .debugger import Breakpoints
+from .places import is_library, place_of
 from .runner import Runner
 
 METHOD = "/baton.app.v1.Applications/Serve"
@@ -32,11 +36,14 @@ WORKERS = 8
 
 def main() -> NoReturn:
     """Runs the file on the command line beside the node of `BATON_ADMIN`, until its connection ends."""
-    if len(sys.argv) != 2 or sys.argv[1] in ("-h", "--help"):
-        sys.exit("usage: BATON_ADMIN=HOST:PORT baton-app FILE")
+    if len(sys.argv) == 3 and sys.argv[1] == "--debug":
+        _debug(Path(sys.argv[2]).stem)
+    if len(sys.argv) != 2 or sys.argv[1] in ("-h", "--help", "--debug"):
+        sys.exit("usage: BATON_ADMIN=HOST:PORT baton-app FILE\n       baton-app --debug NAME")
     file = Path(sys.argv[1])
-    if "BATON_APP" in os.environ and stat.S_ISFIFO(os.fstat(0).st_mode):
+    if _is_started_by_node():
         threading.Thread(target=_end_with_node, daemon=True).start()
+    _hook_breakpoints()
     app, name = load(file), os.environ.get("BATON_APP", file.stem)
     admin, tls = os.environ.get("BATON_ADMIN", "127.0.0.1:6655"), os.environ.get("BATON_TLS")
     try:
@@ -53,9 +60,11 @@ def load(file: Path) -> App:
     folder = str(file.resolve().parent)
     if folder not in sys.path:
         sys.path.append(folder)
-    apps = [it for it in runpy.run_path(str(file), run_name=file.stem).values() if isinstance(it, App)]
+    names = runpy.run_path(str(file), run_name=file.stem)
+    apps = [it for it in names.values() if isinstance(it, App)]
     if len(apps) != 1:
         raise SystemExit(f"{file} has {len(apps)} applications; it needs one line like: app = App()")
+    apps[0]._modules = {**sys.modules, classes.MAIN: SimpleNamespace(**names)}
     return apps[0]
 
 
@@ -64,6 +73,9 @@ def serve(app: App, name: str, admin: str, tls: Path | None = None) -> None:
     outbox, pool = queue.SimpleQueue["pb.FromApp | None"](), ThreadPoolExecutor(WORKERS)
     runner = Runner(app, _Tracebacks().show, lambda work: pool.submit(lambda: outbox.put(work())))
     outbox.put(runner.hello(name))
+    classes.use(app._modules)
+    if breakpoints := _hook_breakpoints():
+        breakpoints.keep_alive = lambda: outbox.put(pb.FromApp())
     with _channel(admin, tls) as channel:
         call = channel.stream_stream(METHOD, pb.FromApp.SerializeToString, pb.ToApp.FromString)
         try:
@@ -73,6 +85,26 @@ def serve(app: App, name: str, admin: str, tls: Path | None = None) -> None:
         finally:
             pool.shutdown(wait=False, cancel_futures=True)
             outbox.put(None)
+
+
+def _debug(name: str) -> NoReturn:
+    try:
+        terminal.listen(name)
+    except OSError as error:
+        sys.exit(f"cannot debug application {name}: {error}")
+    sys.exit()
+
+
+def _is_started_by_node() -> bool:
+    return "BATON_APP" in os.environ and stat.S_ISFIFO(os.fstat(0).st_mode)
+
+
+def _hook_breakpoints() -> Breakpoints | None:
+    """Takes over `breakpoint()` under a node, unless the user has chosen another debugger."""
+    is_default = sys.breakpointhook is sys.__breakpointhook__ and not os.environ.get("PYTHONBREAKPOINT")
+    if is_default and _is_started_by_node():
+        sys.breakpointhook = Breakpoints(os.environ["BATON_APP"])
+    return sys.breakpointhook if isinstance(sys.breakpointhook, Breakpoints) else None
 
 
 def _channel(admin: str, tls: Path | None) -> grpc.Channel:
@@ -110,9 +142,9 @@ class _Tracebacks:
         self._counts = Counter[str]()
 
     def show(self, error: Exception) -> str:
-        frames = traceback.extract_tb(error.__traceback__)
-        own = [it for it in frames if Path(it.filename).parent != Path(__file__).parent] or frames
-        place = f"{Path(own[-1].filename).name}:{own[-1].lineno}"
+        frames = list(traceback.walk_tb(error.__traceback__))
+        own = [(frame, line) for frame, line in frames if not is_library(frame)] or frames
+        place = place_of(*own[-1])
         self._counts[place] += 1
         if self._counts[place] & (self._counts[place] - 1) == 0:
             traceback.print_exception(type(error), error, error.__traceback__)

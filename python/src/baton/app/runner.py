@@ -10,6 +10,7 @@ from . import app_pb2 as pb
 from . import values
 from .app import PASS
 from .endpoint import respond
+from .places import definition_of
 from .switch import CLUSTER, Shared, Switch
 from .view import Packet, RemovedFlow
 
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 ANSWER_WITHIN_NS = 50_000_000
 # The level from which all copies read the tags of `values`.
 TAGS_FROM_LEVEL = 4
+# The level from which they also read dataclasses and enums.
+CLASSES_FROM_LEVEL = 5
 
 
 class Runner:
@@ -54,7 +57,7 @@ class Runner:
 
     def answer(self, batch: pb.ToApp) -> Iterator[pb.FromApp]:
         """Handles the inputs of one message, and yields at least one answer."""
-        self._shared.encode = values.encode if batch.level >= TAGS_FROM_LEVEL else values.encode_plainly
+        self._shared.encode = _encoder(batch.level)
         answer, began = pb.FromApp(), time.perf_counter_ns()
         for it in batch.inputs:
             if (now := time.perf_counter_ns()) - began > ANSWER_WITHIN_NS:
@@ -89,7 +92,10 @@ class Runner:
             if (worker := self._app.workers.get(event.work.name)) is None:
                 raise LookupError(f"the function {event.work.name} needs the decorator @app.worker")
             result = worker(values.decode(event.work.json.encode()))
-            reply.commands.add(respond=pb.Respond(json=values.encode(result).decode()))
+            try:
+                reply.commands.add(respond=pb.Respond(json=values.encode(result).decode()))
+            except TypeError as error:
+                raise TypeError(f"the result of {definition_of(worker)}: {error}") from None
         except Exception as error:
             reply.error = self._report(error)
         except SystemExit:
@@ -138,3 +144,9 @@ class Runner:
 
     def _handler(self, dpid: int, kind: str) -> Callable[..., object]:
         return (self._app.cluster if dpid == CLUSTER else self._app).handlers.get(kind, lambda *_: None)
+
+
+def _encoder(level: int) -> Callable[[object], bytes]:
+    if level >= CLASSES_FROM_LEVEL:
+        return values.encode
+    return values.encode_without_classes if level >= TAGS_FROM_LEVEL else values.encode_plainly

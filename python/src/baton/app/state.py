@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Iterator, Mapping, MutableMapping
 from typing import TYPE_CHECKING, Any
 
+from .places import caller
 from .values import IMMUTABLE, decode, encode
 
 if TYPE_CHECKING:
+    from types import TracebackType
+
     from . import app_pb2 as pb
 
 MAX_KEY = 256
@@ -31,17 +34,15 @@ class State(MutableMapping[str, Any]):
         self._bytes = sum(map(self._size, items))
         # The value that each key had before this event, if the event has written it.
         self._before: dict[str, bytes | None] = {}
-        # The values that the handler has, and may still change.
-        self._lent: dict[str, object] = {}
-        self._encode = encode
+        # The values that the handler has, and may still change, each with the line that used its key last.
+        self._lent: dict[str, tuple[object, TracebackType]] = {}
+        self._encode: Callable[[object], bytes] = encode
 
     def __getitem__(self, key: str) -> Any:
         """Returns a value."""
-        if key in self._lent:
-            return self._lent[key]
-        value = decode(self._items[key])
+        value = self._lent[key][0] if key in self._lent else decode(self._items[key])
         if type(value) not in IMMUTABLE:
-            self._lent[key] = value
+            self._lent[key] = value, caller()
         return value
 
     def get(self, key: str, default: object = None) -> Any:
@@ -52,7 +53,7 @@ class State(MutableMapping[str, Any]):
         """Sets a value."""
         self._store(key, value)
         if type(value) not in IMMUTABLE or key in self._lent:
-            self._lent[key] = value
+            self._lent[key] = value, caller()
 
     def _store(self, key: str, value: object) -> None:
         try:
@@ -85,6 +86,11 @@ class State(MutableMapping[str, Any]):
         """Returns the number of keys."""
         return len(self._items)
 
+    def __repr__(self) -> str:
+        """Shows the keys and values, with the changes of this event."""
+        shown = {key: repr(self._lent[key][0]) if key in self._lent else _show(self._items[key]) for key in self}
+        return f"State({_braced(shown)})"
+
     def _size(self, key: str) -> int:
         return len(key.encode()) + len(self._items[key]) if key in self._items else 0
 
@@ -98,7 +104,11 @@ class State(MutableMapping[str, Any]):
 
     def _commit(self, reply: pb.Reply) -> None:
         while self._lent:
-            self._store(*self._lent.popitem())
+            key, (value, line) = self._lent.popitem()
+            try:
+                self._store(key, value)
+            except (TypeError, ValueError) as error:
+                raise error.with_traceback(line) from None
         if not self._before:
             return
         changed = sum(self._size(key) or len(key.encode()) for key in self._before)
@@ -139,9 +149,26 @@ class ClusterState(Mapping[str, Any]):
         """Returns the number of keys."""
         return len(self._items)
 
+    def __repr__(self) -> str:
+        """Shows the keys and values."""
+        shown = {key: _show(item.value.encode()) for key, item in self._items.items()}
+        return f"ClusterState({_braced(shown)})"
+
     def revision(self, key: str) -> int:
         """Returns the revision of a key's last write, or 0 if there is no such key."""
         return self._items[key].revision if key in self._items else 0
 
     def _with(self, earlier: Mapping[str, pb.Item]) -> ClusterState:
         return ClusterState({key: it for key, it in {**self._items, **earlier}.items() if it.revision})
+
+
+def _show(stored: bytes) -> str:
+    """Shows a value, or its stored text if its class is gone or has changed too much."""
+    try:
+        return repr(decode(stored))
+    except (TypeError, ValueError, AttributeError):
+        return stored.decode(errors="replace")
+
+
+def _braced(shown: dict[str, str]) -> str:
+    return "{" + ", ".join(f"{key!r}: {text}" for key, text in shown.items()) + "}"

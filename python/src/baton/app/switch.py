@@ -5,6 +5,8 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, SupportsBytes
 
+from baton.names import name_of
+
 from . import app_pb2 as pb
 from . import values
 from .state import ClusterState, State
@@ -23,7 +25,7 @@ class Shared:
     def __init__(self) -> None:
         """Starts without anything."""
         self.update(pb.Shared())
-        self.encode = values.encode
+        self.encode: Callable[[object], bytes] = values.encode
         # What an event that a crash has interrupted sees instead of `cluster`.
         self.rewound: ClusterState | None = None
 
@@ -73,6 +75,9 @@ class _Elsewhere(Commands):
     def __init__(self, switch: Switch, dpid: int) -> None:
         self._switch, self._dpid = switch, dpid
 
+    def __repr__(self) -> str:
+        return f"<Commands for {_name(self._dpid)}>"
+
     def _command(self) -> pb.Command:
         command = self._switch._command()
         command.at = self._dpid
@@ -99,6 +104,10 @@ class Switch(Commands):
         self._shared = shared
         self._reply: pb.Reply | None = None
         self._note_ports(load.ports)
+
+    def __repr__(self) -> str:
+        """Shows its name, its ports and the size of its state."""
+        return f"<Switch {_name(self.dpid)} ports={sorted(self.ports)} state_keys={len(self.state)}>"
 
     @property
     def cluster(self) -> ClusterState:
@@ -158,3 +167,7 @@ class Switch(Commands):
 
     def _note_ports(self, ports: Iterable[pb.Port]) -> None:
         self.ports.update({it.number: Port(it.number, it.name, it.is_up, it.speed_kbps, it.mac) for it in ports})
+
+
+def _name(dpid: int) -> str:
+    return "cluster" if dpid == CLUSTER else name_of(f"{dpid:016x}")

@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, SupportsBytes
 
 from . import app_pb2 as pb
-from . import checker, values
+from . import checker, classes, values
 from .endpoint import Response
 from .main import load
-from .runner import TAGS_FROM_LEVEL, Runner
+from .runner import CLASSES_FROM_LEVEL, Runner
 from .switch import CLUSTER
 
 if TYPE_CHECKING:
@@ -73,11 +73,13 @@ class Network:
     @property
     def state(self) -> dict[str, Any]:
         """The state of the switch, as the nodes have it."""
+        classes.use(self._app._modules)
         return {key: values.decode(value) for key, value in self._loads[SWITCH].state.items()}
 
     @property
     def cluster(self) -> dict[str, Any]:
         """The state of the cluster."""
+        classes.use(self._app._modules)
         return {key: values.decode(it.value.encode()) for key, it in self._shared.cluster.items()}
 
     def packet(self, in_port: int, data: bytes | SupportsBytes, *, table: int = 0, vlan: int | None = None) -> Answer:
@@ -167,7 +169,8 @@ class Network:
         self.kill_owner()
 
     def _tell(self, *inputs: pb.Input) -> list[pb.Reply]:
-        answers = self._runner.answer(pb.ToApp(inputs=inputs, level=TAGS_FROM_LEVEL))
+        classes.use(self._app._modules)
+        answers = self._runner.answer(pb.ToApp(inputs=inputs, level=CLASSES_FROM_LEVEL))
         return [reply for it in answers for reply in it.replies]
 
     def _event(self, dpid: int, **fields: Any) -> Answer:

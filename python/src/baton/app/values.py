@@ -11,13 +11,16 @@ import ipaddress
 import math
 import reprlib
 from collections import Counter, OrderedDict, defaultdict, deque, namedtuple
+from dataclasses import is_dataclass
 from decimal import Decimal
+from enum import Enum
 from functools import cache
 from typing import TYPE_CHECKING, Any
 from uuid import UUID
 
 from msgspec import json
 
+from . import classes
 from .view import Port, RemovedFlow
 
 if TYPE_CHECKING:
@@ -42,13 +45,26 @@ _READERS: dict[str, Callable[..., Any]] = {
     "Counter": lambda pairs: Counter(dict(pairs)),
     "defaultdict": lambda pairs, factory: defaultdict(_FACTORIES[factory], pairs),
     "namedtuple": lambda name, fields, items: _named_tuple(name, tuple(fields))(*items),
+    "class.enum": classes.read_enum,
+    "class.data": classes.read_dataclass,
     "ndarray": lambda items, kind, shape: importlib.import_module("numpy").array(items, kind).reshape(shape),
 }
 
 
 def encode(value: object) -> bytes:
     """Returns a value as JSON, or raises a `TypeError` that names the part which would come back changed."""
-    return json.encode(value if type(value) in PLAIN else _tagged(value))
+    try:
+        return json.encode(value if type(value) in PLAIN else _tagged(value))
+    except RecursionError:
+        raise TypeError(f"this {type(value).__name__} cannot be stored: it contains itself, or is too deep") from None
+
+
+def encode_without_classes(value: object) -> bytes:
+    """Returns what `encode` does, but refuses the tags that copies of release 0.4 would read as dictionaries."""
+    text = encode(value)
+    if b'{"$py":["class.' in text:
+        raise TypeError("dataclasses and enums cannot be stored at cluster level 4; upgrade all nodes")
+    return text
 
 
 def encode_plainly(value: object) -> bytes:
@@ -70,6 +86,10 @@ def _tagged(value: Any) -> object:
         return value if PLAIN.issuperset(map(type, value)) else [_tagged(it) for it in value]
     if kind is dict and TAG not in value and {str}.issuperset(map(type, value)):
         return value if PLAIN.issuperset(map(type, value.values())) else {key: _tagged(it) for key, it in value.items()}
+    if isinstance(value, Enum):
+        return {TAG: ["class.enum", *classes.enum_parts(value)]}
+    if is_dataclass(kind):
+        return {TAG: _tagged(["class.data", *classes.dataclass_parts(value)])}
     if kind is RemovedFlow:
         return str(value)
     if _is_numpy(value) and kind.__name__ != "ndarray" and not _is_numpy(value.item()):
@@ -133,5 +153,5 @@ def _is_numpy(value: Any) -> bool:
 def _refusal(value: object) -> TypeError:
     return TypeError(
         f"{reprlib.repr(value)}, of type {type(value).__name__}, cannot be stored as it is; "
-        "use numbers, text, bytes, and lists, tuples, sets or dictionaries of them"
+        "use numbers, text, bytes, enums, and dataclasses, lists, tuples, sets or dictionaries of them"
     )

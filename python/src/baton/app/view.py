@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from functools import cached_property
-from typing import Any, NamedTuple
+from typing import NamedTuple, TypeVar
 
 import dpkt
 
 from . import app_pb2 as pb
+from .summary import headers_of
+
+Header = TypeVar("Header", bound=dpkt.Packet)
 
 _NO_ORIGIN = pb.Packet()
 
@@ -20,6 +23,12 @@ class Packet:
         self.in_port = in_port
         self.data = data
         self._origin = origin
+
+    def __repr__(self) -> str:
+        """Shows its port, its main fields and its length."""
+        words = [f"vlan={self.vlan}"] if self.vlan else []
+        words += [f"dl_src={self.src}", f"dl_dst={self.dst}", *headers_of(self.data)]
+        return f"<Packet in_port={self.in_port} {' '.join(words)} bytes={len(self.data)}>"
 
     @property
     def vlan(self) -> int:
@@ -56,7 +65,7 @@ class Packet:
         """The packet as dpkt reads it."""
         return dpkt.ethernet.Ethernet(self.data)
 
-    def find(self, protocol: type[dpkt.Packet]) -> Any:
+    def find(self, protocol: type[Header]) -> Header | None:
         """Returns the header of a protocol such as `dpkt.tcp.TCP`, or None if the packet has no whole one."""
         try:
             layer = self.ethernet
