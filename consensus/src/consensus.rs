@@ -25,6 +25,7 @@ use migration::NodeId;
 use migration::ownership::{Command, Level, Ownership, Refusal, Reply};
 use openraft::BasicNode;
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::base::BoxFuture;
 use openraft::errors::{Fatal, InitializeError, RaftError};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -61,6 +62,19 @@ impl Consensus {
         config: Config,
         observer: Observer,
     ) -> Result<(Self, PeerService), StartError> {
+        Self::starting(config, observer).await
+    }
+
+    /// The box has openraft compiled once in this crate, and not in each caller's.
+    #[inline(never)]
+    fn starting(
+        config: Config,
+        observer: Observer,
+    ) -> BoxFuture<'static, Result<(Self, PeerService), StartError>> {
+        Box::pin(Self::open(config, observer))
+    }
+
+    async fn open(config: Config, observer: Observer) -> Result<(Self, PeerService), StartError> {
         config.validate()?;
         let openraft_config = config.for_openraft().map_err(StartError::openraft)?;
         // Refuse the data of a newer release before changing anything.
