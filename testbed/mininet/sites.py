@@ -175,12 +175,14 @@ class Trial:
         end = self.fate.choice(cable)
         failed = [it for it in cables if it == cable or (kind == "dead switches" and end[0] in (it[0][0], it[1][0]))]
         self.muted = [end] if kind == "one-way links" else [end for it in failed for end in it]
+        began = time.monotonic()
         sh(*(f"tc qdisc add dev {port_name(it)} root pfifo limit 0" for it in self.muted))
         if kind == "dead switches":
             # Another list keeps the flows, which an empty one would not.
             targets = vsctl("get-controller", end[0]).split()
             vsctl("set-controller", end[0], "tcp:127.0.0.1:1")
         wait_until("the silent links", lambda: {it["from_port"] for it in self.get("links")["down"] if it["silent"]} == {it[0][1] for it in failed})
+        self.counts["longest detection in ms"] = max(self.counts["longest detection in ms"], round(1_000 * (time.monotonic() - began)))
         if kind == "dead switches":
             vsctl("set-controller", end[0], *targets)
             wait_until("every session", lambda: all(len(it["connected"]) == 3 for it in self.get("switches")["switches"]))

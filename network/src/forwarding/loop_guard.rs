@@ -96,6 +96,13 @@ impl LoopGuard {
         self.recent.find(self.recent.digest(frame), now) == Some(port)
     }
 
+    /// Returns whether it has done so too recently for a host to repeat it.
+    pub(super) fn is_quick_repeat(&self, port: PortNo, frame: &[u8], now: Duration) -> bool {
+        self.recent
+            .find_with_age(self.recent.digest(frame), now)
+            .is_some_and(|(first, age)| first == port && age < ROUND)
+    }
+
     /// Blocks a port that an earlier owner has blocked.
     pub(super) fn block(&mut self, port: PortNo, now: Duration) {
         let suspect =

@@ -2,10 +2,11 @@
 //!
 //! Hosts may be on both sides of the failure, so these ports go on flooding. When the segment returns, a flood that leaves by one of
 //! them enters by another. A *screened* port therefore takes only the frames of its own hosts. The host of another place becomes its
-//! own only after a beacon has had the time to show a loop.
+//! own only after a beacon has had the time to show a loop. The controller floods the frames of the port's own hosts, and so notices one that returns.
 
 use super::Forwarding;
 use super::probes::ANNOUNCE_EVERY;
+use super::tags::with_own_tag;
 use crate::discovery::topology::End;
 use crate::packet::ethernet::Header;
 use crate::packet::resolution::ArpMessage;
@@ -108,7 +109,10 @@ impl Forwarding {
         let lost =
             self.screening.ports.get(&port).filter(|end| cx.topology.unattended().contains(&end.0));
         let is_stranger = place.is_some_and(|it| it != (cx.dpid, port) && Some(&it) != lost);
-        if header.src == GATEWAY_MAC
+        let has_returned =
+            self.guard.is_quick_repeat(port, &with_own_tag(header, &packet.data), self.now);
+        if has_returned
+            || header.src == GATEWAY_MAC
             || !self.is_edge(port) && place != Some((cx.dpid, port))
             || is_stranger && !self.screening.admits((port, sender), self.now)
         {

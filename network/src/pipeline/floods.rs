@@ -78,6 +78,12 @@ pub(crate) fn compile(
             at.flow(Stage::Flood, GUARDED, &Cube::any().with_flag(Flag::Routed, false), controller);
         flows.add(flow.with_hard_timeout(NEEDS_CONTROLLER_S));
     }
+    for role in roles.iter().filter(|role| role.senders.is_some()) {
+        let frames = role.frames().with_flag(Flag::Routed, false);
+        let flow =
+            at.flow(Stage::Flood, GUARDED + 1, &frames, [Action::output(PortNo::CONTROLLER)]);
+        flows.add(flow.with_hard_timeout(NEEDS_CONTROLLER_S));
+    }
     for role in roles.iter().filter(|role| role.is_blocked) {
         flows.add(at.flow(Stage::Flood, BLOCKED, &role.frames(), []));
     }
