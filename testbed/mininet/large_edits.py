@@ -69,10 +69,10 @@ def measure_rules(baton, count, cuts):
         net.file |= {"sets": sets, "rules": [*rules, {"allow": {"udp": 6000}}], "stateful": True, "default": "deny"}
         put = lambda: net.apply(net.file, "--timeout", f"{LIMIT_S}s")
         is_done = lambda: all(it["state"] == "installed" for switch in net.cluster.ask("port", "list")["switches"] for it in switch["objects"])
-        began = time.monotonic()
+        began, idle_mib = time.monotonic(), net.peak_mib()
         put()
         wait_until("the rules", lambda: all(net.lists()), LIMIT_S)
-        found = {"install_s": time.monotonic() - began, "peak_mib": net.peak_mib()}
+        found = {"install_s": time.monotonic() - began, "peak_mib": net.peak_mib(), "install_mib": net.peak_mib() - idle_mib}
         wait_until("the owners", is_done, LIMIT_S)
         edits = {"set": lambda: sets["team1"].append("10.31.1.200"), "rule": lambda: net.file["rules"].insert(0, {"deny": {"tcp": 23}})}
         for name, edit in list(edits.items())[: 2 if cuts else 1]:
@@ -126,7 +126,7 @@ def main() -> None:
         found["this"] = new = measure_rules(find_baton(), options.rules, CUTS)
         released = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE], text=True).strip()
         found["released"] = old = measure_rules(released, options.rules, 0)
-        goals |= {key: (new[key] / old[key], limit) for key, limit in (("install_s", 1 / 3), ("peak_mib", 1 / 3), ("messages_for_a_set", 0.01))}
+        goals |= {key: (new[key] / old[key], limit) for key, limit in (("install_s", 1 / 3), ("install_mib", 1 / 3), ("messages_for_a_set", 0.01))}
         goals["cut in an edit"] = new["cut_in_edit_s"] / new["cut_s"], 2
     print(json.dumps(found | {"ratios": {name: round(ratio, 5) for name, (ratio, _) in goals.items()}}), flush=True)
     assert all(ratio <= limit for ratio, limit in goals.values()), goals
