@@ -4,7 +4,7 @@
 #     sudo testbed/book/figures.sh [times] [counts]       `times` needs an idle machine
 #
 # scenario(long, alone, host): times
-# scenario(long, alone, host): counts
+# scenario(long, busy, host): counts
 set -euo pipefail
 . "$(dirname "$0")/../common.sh"
 cd "$root"

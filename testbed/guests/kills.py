@@ -10,7 +10,7 @@ came back each time, the installed flows lost no ping, and the guest's policy st
 """
 
 # scenario(short, busy): os-ken --times 1 --timeout-ms 5000
-# scenario(long, alone): ryu ryu-stp ryu-rest os-ken os-ken-stp os-ken-rest faucet
+# scenario(long, busy): ryu ryu-stp ryu-rest os-ken os-ken-stp os-ken-rest faucet
 
 import argparse
 import sys

@@ -9,7 +9,7 @@ after a fixed time, so files with a difference run once more, and both rounds ar
 target/guests/logs. Ends with one JSON object; exits 0 if no difference remains.
 """
 
-# scenario(long, alone)
+# scenario(long, busy)
 
 import argparse
 import re

@@ -8,7 +8,7 @@ One host sends numbered frames to an address that no host has, so each is a pack
 receive each exactly once, or at least once during a crash. Pods are given switches before they are made to end. Ends with one JSON object.
 """
 
-# scenario(long, alone, host)
+# scenario(long, busy, host)
 
 import json
 import os

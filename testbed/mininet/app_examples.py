@@ -6,8 +6,8 @@
 Ends with one JSON object, which says how often each was used; exits 0 only if all is well.
 """
 
-# scenario(short, alone): paths dhcp firewall
-# scenario(long, alone): --rounds 5
+# scenario(short, busy): paths dhcp firewall
+# scenario(long, busy): --rounds 5
 
 import argparse
 import itertools

@@ -6,8 +6,8 @@
 The application's state, its flows and the frames that it sends must be the same. Ends with one JSON object.
 """
 
-# scenario(short, alone): --histories 2
-# scenario(long, alone): --histories 20
+# scenario(short, busy): --histories 2
+# scenario(long, busy): --histories 20
 
 import argparse
 import contextlib

@@ -6,14 +6,14 @@
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, alone, tls): python
-# scenario(short, alone, tls): rust
-# scenario(short, alone, tls): mistakes
-# scenario(short, alone, tls): versions
-# scenario(short, alone, tls): examples
-# scenario(short, alone, tls): started
-# scenario(short, alone): absent agenda
-# scenario(long, alone, tls): python rust --migrations 1000 --kills 50
+# scenario(short, busy, tls): python
+# scenario(short, busy, tls): rust
+# scenario(short, busy, tls): mistakes
+# scenario(short, busy, tls): versions
+# scenario(short, busy, tls): examples
+# scenario(short, busy, tls): started
+# scenario(short, busy): absent agenda
+# scenario(long, busy, tls): python rust --migrations 1000 --kills 50
 
 import argparse
 import json

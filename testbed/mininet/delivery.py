@@ -7,8 +7,8 @@ Every frame needs the controller. Owners are killed and frozen in turn, and ever
 stalls until the switch drops its copies. Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, alone, tls): --times 2
-# scenario(long, alone, tls): --times 100
+# scenario(short, busy, tls): --times 2
+# scenario(long, busy, tls): --times 100
 
 import argparse
 import json

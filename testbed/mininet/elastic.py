@@ -8,7 +8,7 @@ switches. Ends with one JSON object; exits 0 only if no frame is lost.
 """
 
 # scenario(short, busy): 5
-# scenario(long, alone): 9
+# scenario(long, busy): 9
 
 import json
 import re

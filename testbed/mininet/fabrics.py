@@ -8,7 +8,7 @@ is well.
 """
 
 # scenario(short, busy, tls): clos --seconds 3 --cuts 1
-# scenario(long, alone, tls)
+# scenario(long, busy, tls)
 
 import argparse
 import json

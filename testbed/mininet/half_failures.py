@@ -8,7 +8,7 @@ says healthy for 5 s, a sound node is killed too, and the same must hold. Ends w
 """
 
 # scenario(short, waits): --kinds large-packets,hanging-disk,between-two,set-back,from-openflow
-# scenario(long, alone): --minutes 60
+# scenario(long, busy): --minutes 60
 
 import argparse
 import json

@@ -2,7 +2,7 @@
 # The balancer spreads a hot spot on Open vSwitch: six switches of one node begin to send 1.6 times its capacity.
 # Without --short, the answers are quick again within 5 s.
 #
-# scenario(short, alone): --short
+# scenario(short, busy): --short
 # scenario(long, alone)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"

@@ -65,7 +65,7 @@ def try_vlans():
                 assert not lost(host, address, 5), f"{host.name} to {address}"
 
 
-# scenario(short, alone, tls)
+# scenario(short, busy, tls)
 def try_silent_move():
     """A silent host's cable moves to another switch: it is reached there at once."""
     with Net(Line(), LONG_LEASES) as net:

@@ -7,8 +7,8 @@ Every move must succeed, an alarm must name the overload while it lasts, and the
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, alone): large --flood-s 0 --moves 12 --held 400
-# scenario(long, alone)
+# scenario(short, busy): large --flood-s 0 --moves 12 --held 400
+# scenario(long, busy)
 
 import argparse
 import itertools

@@ -147,7 +147,7 @@ def try_routing():
         assert not [it for it in routed if lost(first, it, 2)]
 
 
-# scenario(short, alone, tls)
+# scenario(short, busy, tls)
 def try_protection():
     """Each link of a protected connection is cut while no node runs, and the switches take a detour."""
     with Net(Line(switches=5, ring=True), LONG_LEASES) as net:

@@ -6,7 +6,7 @@
 Every switch is connected to every node. Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, alone): reads crashes --behind-s 1
+# scenario(short, busy): reads crashes --behind-s 1
 # scenario(long, alone): answers crashes
 
 import argparse
