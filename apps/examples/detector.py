@@ -22,8 +22,9 @@ def watch(switch: Switch) -> None:
 @app.on_packet
 def sample(switch: Switch, packet: Packet) -> Verdict:
     """Collects sizes, until there are enough for the model."""
-    if (icmp := packet.find(ICMP)) is not None and icmp.type == ICMP_ECHO:
-        source = inet_ntoa(packet.find(IP).src)
+    ip, icmp = packet.find(IP), packet.find(ICMP)
+    if ip is not None and icmp is not None and icmp.type == ICMP_ECHO:
+        source = inet_ntoa(ip.src)
         switch.state.setdefault(source, []).append(len(packet.data))
         if len(switch.state[source]) == SAMPLES:
             switch.background(judge, (source, switch.state.pop(source)))

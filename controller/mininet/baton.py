@@ -92,6 +92,8 @@ class BatonCluster(Controller):
         guest_timeout_ms: int | None = None,
         guest_warm_up_ms: int | None = None,
         guest_packet_ins: str | None = None,
+        guest_mode: str | None = None,
+        guest_rest_port: int = 8080,
         topology: str | None = None,
         port: int | str | None = None,
         unsafe_protocols: object = False,
@@ -117,9 +119,9 @@ class BatonCluster(Controller):
             self.cluster = shared
         else:
             self.cluster = Cluster(size, extra, tls=tls, guest=guest, room=MAX_NODES if is_node else size)
-            self.cluster.guest_timeout_ms = guest_timeout_ms
-            self.cluster.guest_warm_up_ms = guest_warm_up_ms
-            self.cluster.guest_packet_ins = guest_packet_ins
+            self.cluster.guest_timeout_ms, self.cluster.guest_warm_up_ms = guest_timeout_ms, guest_warm_up_ms
+            self.cluster.guest_packet_ins, self.cluster.guest_rest_port = guest_packet_ins, guest_rest_port
+            self.cluster.guest_mode = guest_mode and str(guest_mode).lower()
             self.cluster.topology = topology
             self.cluster.apps = {"chain": find_apps(app), **({"python": python} if python else {})} if app else {}
         self.node = self.cluster.assign(int(port)) if port is not None else None
@@ -330,6 +332,8 @@ class Cluster:
         self.guest_timeout_ms: int | None = None
         self.guest_warm_up_ms: int | None = None
         self.guest_packet_ins: str | None = None
+        self.guest_mode: str | None = None
+        self.guest_rest_port = 8080
         # Mininet's controllers that have a node, those that run, and its switches by datapath id.
         self.assigned = 0
         self.started_by: set[str] = set()
@@ -465,7 +469,7 @@ class Cluster:
             self.proxies.stdin.write(f"{node} {self.processes[node].pid}\n".encode())
 
     def start_guest(self, node: int) -> None:
-        self.guests[node].start(self.place() / f"guest{node}")
+        self.guests[node].start(self.place() / f"guest{node}", is_standby=self.guest_mode == "one" and node > 1)
 
     def wait_for_guests(self, dpid: str) -> None:
         """Waits until the guest of every node is connected to a switch."""
@@ -489,9 +493,11 @@ class Cluster:
         certificates = self.place() / "pki" / f"node-{node}"
         tls = f'[tls]\ndir = "{certificates}"\n\n' if self.tls else ""
         guest = f'[guest]\naddress = "127.0.0.1:{self.guests[node].port}"\n' if self.guests else ""
-        for key in ("timeout_ms", "warm_up_ms", "packet_ins"):
+        for key in ("timeout_ms", "warm_up_ms", "packet_ins", "mode"):
             if guest and (value := getattr(self, f"guest_{key}")) is not None:
                 guest += f"{key} = {json.dumps(value)}\n"
+        if guest and self.guest_mode == "one" and re.search(r"\{api_port}|floodlight", str(self.guests[node].command)):
+            guest += f'rest_address = "127.0.0.1:{self.guests[node].api_port}"\nrest_listen = "127.0.0.1:{self.guest_rest_port}"\n'
         keys = self.apps | {"tls": self.credentials()["BATON_TLS"]} if self.tls else self.apps
         apps = "[apps]\n" + "".join(f"{key} = {json.dumps(it)}\n" for key, it in keys.items()) if self.apps else ""
         return (
@@ -576,11 +582,11 @@ class Guest:
         self.lock, (self.port, self.api_port, self.spare_port) = reserve_ports(3)
         self.process: subprocess.Popen[bytes] | None = None
 
-    def start(self, directory: Path) -> None:
+    def start(self, directory: Path, is_standby: bool = False) -> None:
         directory.mkdir(exist_ok=True)
-        self.directory = directory
-        self.log = directory / "log"
-        self.process = start_program([self.fill_in(word) for word in self.command], self.log, self.recipe.prepare(self))
+        self.directory, self.log = directory, directory / "log"
+        overlay = ["unshare", "--mount", "sh", "-c", OVERLAY, str(directory.absolute())] * is_standby
+        self.process = start_program([*overlay, *map(self.fill_in, self.command)], self.log, self.recipe.prepare(self))
 
     def fill_in(self, text: str) -> str:
         """Replaces the placeholders, and leaves other braces as they are."""
@@ -677,13 +683,11 @@ org.sdnplatform.sync.internal.SyncManager.authScheme=NO_AUTH
 org.sdnplatform.sync.internal.SyncManager.persistenceEnabled=false
 org.sdnplatform.sync.internal.SyncManager.port={spare_port}
 """
+# Runs a command whose changes to the current folder go to the folder `files` in $0.
+OVERLAY = 'mkdir -p "$0/files" "$0/work"; mount -t overlay -o "lowerdir=.,upperdir=$0/files,workdir=$0/work" none "$PWD"; cd "$PWD"; exec "$@"'
 RYU_LISTEN = "--ofp-listen-host 127.0.0.1 --ofp-tcp-listen-port {port}"
 RECIPES = {
-    "faucet": Recipe(
-        "faucet --ryu-ofp-listen-host 127.0.0.1 --ryu-ofp-tcp-listen-port {port}",
-        remedy="pip install faucet",
-        prepare=prepare_faucet,
-    ),
+    "faucet": Recipe(f"faucet {RYU_LISTEN.replace('--', '--ryu-')}", remedy="pip install faucet", prepare=prepare_faucet),
     "floodlight": Recipe(
         "java -jar {arguments} -cf {dir}/floodlight.properties",
         remedy="apt-get install default-jre-headless",
@@ -696,11 +700,7 @@ RECIPES = {
         remedy="add the folder of POX to PATH",
         arguments="forwarding.l2_learning",
     ),
-    "ryu": Recipe(
-        f"ryu-manager {RYU_LISTEN} --wsapi-host 127.0.0.1 --wsapi-port {{api_port}}",
-        remedy="install Ryu",
-        arguments="ryu.app.simple_switch_13",
-    ),
+    "ryu": Recipe(f"ryu-manager {RYU_LISTEN} --wsapi-host 127.0.0.1 --wsapi-port {{api_port}}", "install Ryu", "ryu.app.simple_switch_13"),
 }
 
 

@@ -68,6 +68,32 @@ pub trait Host {
         None
     }
 
+    /// Returns this node, if other nodes have guests too, and all can tell whose an LLDP frame is.
+    fn signer(&self) -> Option<NodeId> {
+        None
+    }
+
+    /// Returns whether one guest decides for all switches.
+    fn has_one_guest(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the guest is repeating a REST call that another guest has carried out.
+    fn is_repeating(&self) -> bool {
+        false
+    }
+
+    /// Records that the guest gets an ARP request, to answer or as a copy.
+    fn guest_hears(&mut self, _packet: &[u8], _is_own: bool) {}
+
+    /// Returns whether the guest was to answer an ARP request that it has just got at any switch.
+    fn guest_has_heard(&self, _packet: &[u8]) -> Option<bool> {
+        None
+    }
+
+    /// Records that the guest sends a packet, whether or not that reaches the switch.
+    fn guest_sends(&mut self, _packet: &[u8]) {}
+
     /// Records that a late answer may be lost.
     fn report_gap(&mut self) {}
 

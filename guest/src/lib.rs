@@ -17,6 +17,8 @@
 mod bundles;
 mod change;
 mod compat;
+#[doc(hidden)]
+pub mod deciding;
 mod formats;
 mod host;
 mod inventory;
@@ -28,6 +30,8 @@ mod recent;
 mod relay;
 mod reserved;
 mod settings;
+mod sightings;
+mod signature;
 mod stopwatch;
 mod wanted;
 mod window;
@@ -39,3 +43,5 @@ pub use host::{Count, Host};
 pub use liveness::{State, TICK_EVERY, Timeouts};
 pub use relay::{Disagreement, Memory, Relay, Violation};
 pub use stopwatch::Answered;
+#[doc(hidden)]
+pub use {sightings::Sightings, signature::signer};

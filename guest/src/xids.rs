@@ -70,3 +70,17 @@ impl Xids {
         pair?.at_guest
     }
 }
+
+/// Returns a reply under another transaction id. An error also has the id in the request that it quotes.
+pub(crate) fn renumber(reply: &Frame, xid: Xid) -> Frame {
+    const XID: std::ops::Range<usize> = 4..8;
+    let mut frame = Frame { xid, ..reply.clone() };
+    if let Message::Error(error) = &mut frame.message
+        && error.data.get(XID) == Some(&reply.xid.0.to_be_bytes())
+    {
+        let mut quote = error.data.to_vec();
+        quote[XID].copy_from_slice(&xid.0.to_be_bytes());
+        error.data = quote.into();
+    }
+    frame
+}

@@ -26,11 +26,18 @@ pub fn is_apps(cookie: u64) -> bool {
     Owner::of(cookie) == Owner::Application
 }
 
-/// Returns the cookie of all flows of an application.
+/// Returns the cookie of those flows of an application to which it gives none.
 pub fn of_app(name: &str) -> u64 {
     cookies::APPLICATIONS.first | SipHasher13::new().hash(name.as_bytes()) & !MASK
 }
 
+/// Returns the cookie that an application has given to a flow, if the flow is that application's.
+pub fn given_by(name: &str, cookie: u64) -> Option<u64> {
+    is_apps(cookie).then(|| cookie ^ of_app(name)).filter(|given| *given <= MAX_GIVEN)
+}
+
+/// The bits of an application's cookie that the application may flip.
+pub const MAX_GIVEN: u64 = (1 << 24) - 1;
 /// The prefix of all cookies of declared flows.
 pub const FLOW: u64 = cookies::DECLARED.first;
 /// The prefix of all cookies of the pipeline.

@@ -51,7 +51,7 @@ layout! {
         PIPELINE: Span<u64> = prefix(0xba02);
         /// The cursor of `exactly-once`. The low bits are the position of the last answered packet-in.
         CURSOR: Span<u64> = prefix(0xba03);
-        /// Applications. The low bits are a hash of the application's name.
+        /// Applications. The low bits are a hash of the application's name, in whose last 24 the flow's own cookie is mixed.
         APPLICATIONS: Span<u64> = prefix(0xba04);
     }
 

@@ -16,7 +16,7 @@ pub enum Owner {
     Cursor,
     /// A declaration in the log, of a user, a service or a connection; or a rule as a plain flow.
     Declared,
-    /// An application. All its flows have the [cookie of its name](crate::cookie::of_app).
+    /// An application. The cookies of its flows derive from the [cookie of its name](crate::cookie::of_app).
     Application,
     /// Another program, such as a guest or `ovs-ofctl`. The cookie of a hand-over's marker is secret, and looks foreign too.
     Foreign,

@@ -45,7 +45,7 @@ const DEPENDENCIES: [(&str, &str); 29] = [
         tokio-rustls tokio tonic-prost tonic"),
     // `mediatype` reads `Accept`. The locks of `parking_lot` have no poisoning, and `prometheus-client` builds it anyway.
     ("controller/common", "openflow tables network ovsdb migration guest balance consensus platform baton-app baton-pki
-        baton-proto axum bytes mediatype parking_lot procfs-core prometheus-client prost rustls serde serde_json strsim
+        baton-proto axum bytes getrandom mediatype parking_lot procfs-core prometheus-client prost rustls serde serde_json strsim
         thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-subscriber tracing"),
     ("controller/sessions", "openflow network migration guest consensus platform baton-app baton-common baton-pki
         baton-proto aws-lc-rs bytes getrandom parking_lot thiserror tokio-rustls tokio tonic tracing"),
@@ -76,7 +76,7 @@ const DEPENDENCIES: [(&str, &str); 29] = [
     // `turmoil-net` is turmoil's TCP without its scheduler, which can neither freeze a host nor let its clock drift.
     // `libc` has the types of the two functions that the simulator replaces.
     ("testbed/simulator", "openflow migration consensus platform vswitch baton-app baton-lab baton-node baton-pki baton-proto baton-server
-        testbed clap libc parking_lot serde serde_json tempfile tokio tonic tracing tracing-subscriber turmoil-net"),
+        testbed bytes clap libc parking_lot serde serde_json tempfile tokio tonic tracing tracing-subscriber turmoil-net"),
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.

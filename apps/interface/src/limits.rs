@@ -117,6 +117,8 @@ fn check_command(command: &Command) -> Result<(), Exceeded> {
         }
         Command::Respond { json, .. } => within(json.len(), MAX_JSON, Exceeded::Json),
         Command::TickSoon
+        | Command::Port(_)
+        | Command::Move { .. }
         | Command::Send { .. }
         | Command::Forward(_)
         | Command::Declare { flow: None, .. } => Ok(()),

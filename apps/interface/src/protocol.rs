@@ -8,7 +8,7 @@ use crate::{
     Change, Item, Packet, Port, Question, Removal, Request, Route, Shared, State, Verdict,
 };
 use bytes::Bytes;
-use openflow::{Action, Dpid, FlowMod, GroupMod, MeterMod, PortNo};
+use openflow::{Action, Dpid, FlowMod, GroupMod, MacAddr, MeterMod, PortConfig, PortMod, PortNo};
 use std::sync::Arc;
 
 /// From the node to the application.
@@ -176,6 +176,13 @@ pub enum Command {
         /// The body, or the result.
         json: String,
     },
+    /// Changes a port. The switch's owner fills in its address.
+    Port(Box<PortMod>),
+    /// Asks the cluster to move the switch.
+    Move {
+        /// The number of the node.
+        to: u64,
+    },
 }
 
 impl Command {
@@ -184,7 +191,7 @@ impl Command {
         text: &str,
         ports: &dyn openflow::ofctl::Ports,
     ) -> Result<Box<FlowMod>, String> {
-        let flow = openflow::ofctl::parse_flow(text, ports);
+        let flow = network::declared::parse_flow(text, ports);
         flow.map(Box::new).map_err(|error| format!("the flow {text:?}: {error}"))
     }
 
@@ -211,6 +218,32 @@ impl Command {
         group
             .map(|it| Self::Group(Box::new(it)))
             .map_err(|error| format!("the group {text:?}: {error}"))
+    }
+
+    /// Reads a change of a port as `ovs-ofctl mod-port` does, such as `down` or `no-forward`.
+    pub fn read_port(port_no: PortNo, action: &str) -> Result<Self, String> {
+        let lower = action.trim().to_ascii_lowercase();
+        let negated = lower.strip_prefix("no").map(|it| it.trim_start_matches('-'));
+        let (mask, is_set) = match negated.unwrap_or(&lower) {
+            "up" => (PortConfig::PORT_DOWN, false),
+            "down" => (PortConfig::PORT_DOWN, true),
+            "receive" => (PortConfig::NO_RECV, false),
+            "forward" => (PortConfig::NO_FWD, false),
+            "packet-in" => (PortConfig::NO_PACKET_IN, false),
+            _ => {
+                return Err(format!(
+                    "{action:?}: expected up, down, receive, forward or packet-in, perhaps after no-"
+                ));
+            }
+        };
+        let config = if is_set == negated.is_none() { mask } else { PortConfig::empty() };
+        Ok(Self::Port(Box::new(PortMod {
+            port_no,
+            hw_addr: MacAddr::default(),
+            config,
+            mask,
+            properties: Vec::new(),
+        })))
     }
 
     /// Reads a meter as `ovs-ofctl` does.

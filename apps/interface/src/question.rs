@@ -1,7 +1,7 @@
 //! What an application can ask a switch, and the answers as JSON.
 
 use openflow::{
-    FlowStatsRequest, GroupId, Message, MeterId, MultipartReplyBody, MultipartRequest,
+    Dpid, FlowStatsRequest, GroupId, Message, MeterId, MultipartReplyBody, MultipartRequest,
     MultipartRequestBody, PortNo, QueueId, QueueRequest, ofctl,
 };
 use serde::{Deserialize, Serialize};
@@ -28,6 +28,8 @@ pub enum Question {
     Echo,
     /// The answer is `null`, and comes when the earlier commands of the event are carried out.
     Barrier,
+    /// All switches of the cluster: `dpid`, the `owner`, and the `nodes` that could own it. The log answers.
+    Switches,
 }
 
 impl FromStr for Question {
@@ -45,9 +47,10 @@ impl FromStr for Question {
             ("tables", "") => Self::Tables,
             ("echo", "") => Self::Echo,
             ("barrier", "") => Self::Barrier,
+            ("switches", "") => Self::Switches,
             _ => {
                 return Err(format!(
-                    "{text:?}: expected flows, ports, groups, meters, queues, tables, echo or barrier"
+                    "{text:?}: expected flows, ports, groups, meters, queues, tables, echo, barrier or switches"
                 ));
             }
         };
@@ -73,12 +76,31 @@ impl Question {
             }
             Self::Tables => Body::Table,
             Self::Echo => return Ok(Message::EchoRequest(Default::default())),
-            Self::Barrier => return Ok(Message::BarrierRequest),
+            Self::Barrier | Self::Switches => return Ok(Message::BarrierRequest),
         })))
     }
 
     /// Returns the objects in one part of a switch's reply.
     pub fn rows(reply: &MultipartReplyBody) -> Vec<String> {
+        Self::rows_for("", reply)
+    }
+
+    /// Returns the answer to [`Self::Switches`].
+    #[doc(hidden)]
+    pub fn switches(all: impl Iterator<Item = (Dpid, Option<u64>, Vec<u64>)>) -> String {
+        Value::from_iter(
+            all.map(
+                |(dpid, owner, nodes)| json!({ "dpid": dpid.0, "owner": owner, "nodes": nodes }),
+            ),
+        )
+        .to_string()
+    }
+
+    /// As [`Self::rows`], with the cookies that `app` has given to its flows.
+    #[doc(hidden)]
+    pub fn rows_for(app: &str, reply: &MultipartReplyBody) -> Vec<String> {
+        let cookie =
+            |raw| tables::cookie::given_by(app, raw).filter(|given| *given > 0).unwrap_or(raw);
         use MultipartReplyBody as Body;
         let seconds = |whole: u32, nanos: u32| f64::from(whole) + f64::from(nanos) / 1e9;
         let counted = |all: &[openflow::Counters]| -> Value {
@@ -89,7 +111,7 @@ impl Question {
         match reply {
             Body::Flow(all) => each(all, |it| {
                 json!({
-                    "table": it.table_id.0, "priority": it.priority, "cookie": it.cookie,
+                    "table": it.table_id.0, "priority": it.priority, "cookie": cookie(it.cookie),
                     "match": ofctl::fields(&it.fields).to_string(), "flow": ofctl::flow_stats(it).to_string(),
                     "packets": it.packet_count, "bytes": it.byte_count, "seconds": seconds(it.duration_sec, it.duration_nsec),
                 })

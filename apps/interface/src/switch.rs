@@ -101,6 +101,17 @@ impl Switch<'_> {
         Ok(())
     }
 
+    /// Changes a port as `ovs-ofctl mod-port` does, with an action such as `down` or `no-forward`.
+    pub fn port(&mut self, port: PortNo, action: &str) -> Outcome {
+        self.commands.push(Command::read_port(port, action)?);
+        Ok(())
+    }
+
+    /// Asks the cluster to move the switch to a node. A refusal becomes an error event.
+    pub fn move_to(&mut self, node: u64) {
+        self.commands.push(Command::Move { to: node });
+    }
+
     /// Asks the switch. [`Application::result`](crate::Application::result) gets the answer under `name`.
     pub fn ask(&mut self, name: &str, question: Question) {
         self.commands.push(Command::Ask(name.to_owned(), question));
@@ -210,6 +221,17 @@ impl Remote<'_> {
     pub fn meter(&mut self, meter: &str) -> Outcome {
         self.push(Command::read_meter(meter)?);
         Ok(())
+    }
+
+    /// As [`Switch::port`].
+    pub fn port(&mut self, port: PortNo, action: &str) -> Outcome {
+        self.push(Command::read_port(port, action)?);
+        Ok(())
+    }
+
+    /// As [`Switch::move_to`].
+    pub fn move_to(&mut self, node: u64) {
+        self.push(Command::Move { to: node });
     }
 
     /// As [`Switch::send`].

@@ -6,7 +6,9 @@ use crate::log_target;
 use crate::metrics::Metrics;
 use consensus::{Consensus, Lease, ProposeError};
 use migration::NodeId;
+use migration::apps::errand::Proposal;
 use migration::ownership::{Command, Op, Refusal, Reply};
+use migration::seat::HandOver;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::runtime::Handle;
@@ -83,6 +85,47 @@ impl Log {
     /// Proposes `op` in this node's name, and waits until it is carried out.
     pub async fn propose(&self, op: Op) -> Result<Reply, ProposeError> {
         self.measured(self.consensus.propose(self.command(op))).await
+    }
+
+    /// Proposes an application's commands in the background, and hands `tell` the answer for its agenda.
+    pub fn propose_for_app(
+        &self,
+        proposal: Proposal,
+        tell: impl FnOnce(HandOver) + Send + 'static,
+    ) {
+        let log = self.clone();
+        self.spawn("proposal of an application", async move {
+            let mut result = Ok(());
+            let all = async {
+                for op in proposal.ops() {
+                    let outcome = log.insist(op).await;
+                    if result.is_ok() {
+                        result = outcome;
+                    }
+                }
+            };
+            // The agenda gives up by itself.
+            if tokio::time::timeout(Proposal::TIMEOUT, all).await.is_ok() {
+                tell(proposal.answer(log.id, result));
+            }
+        });
+    }
+
+    /// Proposes `op` until the log answers. A move that is made or under way is not asked for again.
+    async fn insist(&self, mut op: Op) -> Result<(), String> {
+        const RETRY_AFTER: std::time::Duration = std::time::Duration::from_millis(100);
+        loop {
+            if let Op::Open(request) = &mut op {
+                if self.consensus.read(|state| request.is_met(state)) {
+                    return Ok(());
+                }
+                request.nonce = getrandom::u64().map_err(|error| error.to_string())?;
+            }
+            match self.propose(op.clone()).await {
+                Ok(reply) => return reply.result.map(drop).map_err(|refusal| refusal.to_string()),
+                Err(_) => tokio::time::sleep(RETRY_AFTER).await,
+            }
+        }
     }
 
     /// Proposes `ops` one after the other, until one is refused.

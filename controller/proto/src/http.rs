@@ -1,8 +1,10 @@
-//! Single HTTP requests in plain text, for a node's health and metrics.
+//! Single HTTP requests in plain text, for a node's health and metrics, and for its guest.
 
-use http_body_util::{BodyExt, Limited};
+use crate::peer::{GuestCall, GuestResponse, HttpHeader};
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Bytes;
 use hyper::client::conn::http1;
-use hyper::header::{CONNECTION, HOST, HeaderValue};
+use hyper::header::{CONNECTION, HOST, HeaderMap, HeaderValue};
 pub use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use platform::net::TcpStream;
@@ -20,9 +22,60 @@ pub async fn get(address: &str, path: &str, max_bytes: usize) -> io::Result<Resp
 /// The kind is `InvalidData` if the response is not HTTP, or its body has more than `max_bytes`.
 pub async fn send(
     address: &str,
-    mut request: Request<String>,
+    request: Request<String>,
     max_bytes: usize,
 ) -> io::Result<Response<String>> {
+    let response = exchange(address, request.map(String::into_bytes), max_bytes).await?;
+    Ok(response.map(|body| String::from_utf8_lossy(&body).into_owned()))
+}
+
+/// Passes a call on to the guest at `address`, as [`send`] would.
+#[doc(hidden)]
+pub async fn call_guest(
+    address: &str,
+    call: GuestCall,
+    max_bytes: usize,
+) -> io::Result<GuestResponse> {
+    let request = Request::builder().method(&*call.method).uri(call.target);
+    let request = call.headers.into_iter().fold(request, |all, it| all.header(it.name, it.value));
+    let (head, body) =
+        exchange(address, request.body(call.body).map_err(io::Error::other)?, max_bytes)
+            .await?
+            .into_parts();
+    Ok(GuestResponse {
+        status: head.status.as_u16().into(),
+        headers: passed_on(&head.headers),
+        body,
+    })
+}
+
+/// Returns the headers that a proxy passes on (RFC 9110 §7.6.1).
+#[doc(hidden)]
+pub fn passed_on(headers: &HeaderMap) -> Vec<HttpHeader> {
+    const OF_ONE_HOP: [&str; 7] = [
+        "connection",
+        "content-length",
+        "expect",
+        "keep-alive",
+        "te",
+        "transfer-encoding",
+        "upgrade",
+    ];
+    let passed = headers.iter().filter(|(name, _)| !OF_ONE_HOP.contains(&name.as_str()));
+    passed
+        .map(|(name, value)| HttpHeader {
+            name: name.to_string(),
+            value: value.as_bytes().to_vec(),
+        })
+        .collect()
+}
+
+async fn exchange(
+    address: &str,
+    request: Request<Vec<u8>>,
+    max_bytes: usize,
+) -> io::Result<Response<Vec<u8>>> {
+    let mut request = request.map(Full::<Bytes>::from);
     let stream = TcpStream::connect(address).await?;
     let host = HeaderValue::from_str(address).map_err(io::Error::other)?;
     request.headers_mut().entry(HOST).or_insert(host);
@@ -31,7 +84,7 @@ pub async fn send(
     let exchange = async move {
         let (head, body) = sender.send_request(request).await.map_err(invalid)?.into_parts();
         let body = Limited::new(body, max_bytes).collect().await.map_err(invalid)?.to_bytes();
-        Ok(Response::from_parts(head, String::from_utf8_lossy(&body).into_owned()))
+        Ok(Response::from_parts(head, body.into()))
     };
     // An error of the connection also fails the exchange.
     tokio::join!(exchange, connection).0

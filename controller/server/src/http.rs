@@ -90,7 +90,12 @@ pub(crate) async fn serve_waiting_as(
 }
 
 /// Accepts connections forever. None is authenticated, so the oldest is closed at the limit.
-async fn accept(listener: TcpListener, router: Router, metrics: Metrics, bounds: Bounds) {
+pub(crate) async fn accept(
+    listener: TcpListener,
+    router: Router,
+    metrics: Metrics,
+    bounds: Bounds,
+) {
     let service = TowerToHyperService::new(router);
     let port = Listener::new(Port::Http, bounds, metrics, None);
     port.open_on(listener, move |stream, connection, eviction| {
@@ -249,7 +254,8 @@ pub(crate) fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<St
 }
 
 /// The maximum number and age of connections.
-const BOUNDS: Bounds = Bounds { pending: 256, timeout: Duration::from_secs(60), capacity: 0 };
+pub(crate) const BOUNDS: Bounds =
+    Bounds { pending: 256, timeout: Duration::from_secs(60), capacity: 0 };
 /// Time to receive a request's headers.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Their maximum size in bytes.

@@ -7,6 +7,7 @@ mod compat;
 mod convert;
 mod events;
 mod grpc;
+mod guest_rest;
 mod host_names;
 pub mod http;
 mod limits;

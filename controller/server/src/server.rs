@@ -113,9 +113,16 @@ impl Api for Server {
     }
 
     fn serve_http_on(&self, listener: net::TcpListener, node: Handles) -> Serving {
-        let shared = node.config.shared_http.clone();
+        let (shared, guest) = (node.config.shared_http.clone(), node.config.guest);
         let (metrics, node) = (node.metrics.clone(), self.node(node));
-        Box::pin(async { Ok(http::serve_behind(listener, node, metrics, shared).await?) })
+        Box::pin(async move {
+            let own = http::serve_behind(listener, node.clone(), metrics, shared);
+            match guest.address.and(guest.rest_listen) {
+                Some(address) => tokio::try_join!(own, crate::guest_rest::serve(address, node))?.0,
+                None => own.await?,
+            }
+            Ok(())
+        })
     }
 
     fn serve_waiting(&self, listener: TcpListener, config: &Config, metrics: Metrics) -> Serving {

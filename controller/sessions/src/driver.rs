@@ -19,6 +19,7 @@ use baton_common::clock::unix_ms;
 use baton_common::log_target;
 use baton_common::registry::{Ceiling, HostEvent, SharedState};
 use migration::NodeId;
+use migration::apps::errand::Proposal;
 use migration::delivery::Delivery;
 use migration::ownership::{Op, Ownership};
 use migration::seat::{Disposition, Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
@@ -144,6 +145,7 @@ impl Io for Driver<'_> {
                 is_open_vswitch: status.is_open_vswitch,
                 lacks_port_translation: status.lacks_port_translation,
                 has_guest: node.config.guest.address.is_some(),
+                has_apps: !node.config.apps.chain.is_empty(),
                 table: node.config.flow_tables.of(dpid),
                 port_names: Arc::clone(&port_names),
                 level: state.level(),
@@ -183,6 +185,15 @@ impl Io for Driver<'_> {
         let shared = &self.state.shared;
         let ceiling = Ceiling::configured(&self.io.node.config.admission).min(shared.ceiling.get());
         Excess { shed: shared.shed.load(Ordering::Relaxed), per_second: ceiling.per_second() }
+    }
+
+    fn has_one_guest(&self) -> bool {
+        // While nodes restart with the new mode, the others follow the log.
+        self.read(|state| {
+            state.decider().is_some()
+                || self.io.node.config.guest.is_one
+                    && state.level() >= migration::ownership::Level::FIFTH
+        })
     }
 
     fn guest_hears_all(&self) -> bool {
@@ -250,6 +261,11 @@ impl Io for Driver<'_> {
             .node
             .log
             .spawn("write of an application", async move { drop(log.propose_all(ops).await) });
+    }
+
+    fn propose_for_app(&mut self, proposal: Proposal) {
+        let (node, peers) = (&self.io.node, Arc::clone(&self.io.node.peers));
+        node.log.propose_for_app(proposal, move |answer| peers.send(answer.from, answer));
     }
 
     fn share_with_apps(&mut self) {

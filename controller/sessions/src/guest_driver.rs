@@ -4,13 +4,15 @@ use crate::driver::Driver;
 use crate::guest::Link;
 use baton_common::clock::millis;
 use baton_common::log_target;
-use guest::{Answered, Count, Host};
-use migration::ownership::{Level, Ownership};
+use guest::deciding::{Courier, Exit};
+use guest::{Answered, Count, Host, Sightings};
+use migration::ownership::{Decider, Level, Ownership};
 use migration::seat::{Body, GuestNote, HandOver, Io, Seat, Writer};
 use migration::{MigrationId, NodeId};
 use network::Forwarding;
 use network::declared::Target;
 use openflow::{Frame, Message, Xid};
+use parking_lot::MutexGuard;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -20,11 +22,21 @@ pub(crate) struct SeatContext<'a> {
     pub(crate) driver: Driver<'a>,
 }
 
+/// What the log says of the guest that decides for all switches.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) struct Mandate {
+    pub(crate) decider: Option<Decider>,
+    /// What a relay takes for the switch's owner.
+    pub(crate) say: Writer,
+}
+
 /// The node, as a relay sees it during one call.
 pub(crate) struct GuestDriver<'a, 'b> {
     pub(crate) ctx: &'a mut SeatContext<'b>,
     pub(crate) link: &'a mut Link,
     pub(crate) declared: &'a Target,
+    pub(crate) mandate: Option<Mandate>,
+    pub(crate) courier: &'a mut Courier,
     pub(crate) counts: &'a mut [u64; Count::ALL.len()],
     /// Late answers, which share one message so that they do not crowd out those of hand-overs.
     pub(crate) late: Option<(NodeId, Vec<u8>)>,
@@ -35,7 +47,47 @@ pub(crate) struct GuestDriver<'a, 'b> {
 /// Bytes of late answers or changes after which the next message between nodes begins.
 const LATE_CHUNK: usize = 256 << 10;
 
+impl Mandate {
+    /// Returns nothing if each guest decides for the switches of its own node.
+    pub(crate) fn read(driver: &Driver<'_>) -> Option<Self> {
+        let of = |state: &Ownership| {
+            let say = match state.decider().map(|it| it.node) {
+                Some(node) if node == driver.me() => Writer::Ours,
+                Some(node) if state.can_serve(node, driver.state.dpid) => Writer::Theirs(node),
+                Some(_) | None => Writer::Vacant,
+            };
+            Self { decider: state.decider(), say }
+        };
+        driver.has_one_guest().then(|| driver.read(of))
+    }
+}
+
+impl Exit for SeatContext<'_> {
+    fn writer(&self) -> Writer {
+        self.seat.say(&self.driver)
+    }
+
+    fn decider(&self) -> Option<Decider> {
+        self.driver.read(Ownership::decider)
+    }
+
+    fn send(&mut self, message: &Message, xid: Option<Xid>) -> Option<Xid> {
+        let Self { seat, driver } = self;
+        if !seat.lets_guest(driver, message) {
+            return None;
+        }
+        let Some(xid) = xid else { return Some(driver.send_command(message)) };
+        let version = driver.state.shared.version;
+        driver.io.send_frame(&Frame { version, xid, message: message.clone() });
+        Some(xid)
+    }
+}
+
 impl GuestDriver<'_, '_> {
+    pub(crate) fn sightings(&self) -> MutexGuard<'_, Sightings> {
+        self.ctx.driver.io.node.registry.shared_guest.sightings.lock()
+    }
+
     /// Sends the late answers that were collected, if the owner can read them.
     pub(crate) fn send_late(&mut self) {
         let Some((owner, bytes)) = self.late.take() else { return };
@@ -77,7 +129,7 @@ impl Host for GuestDriver<'_, '_> {
     }
 
     fn say(&self) -> Writer {
-        self.ctx.seat.say(&self.ctx.driver)
+        self.mandate.map_or_else(|| self.ctx.writer(), |it| it.say)
     }
 
     fn declared(&self) -> &Target {
@@ -85,14 +137,19 @@ impl Host for GuestDriver<'_, '_> {
     }
 
     fn send_to_switch(&mut self, message: &Message, xid: Option<Xid>) -> Option<Xid> {
-        let SeatContext { seat, driver } = self.ctx;
-        if !seat.lets_guest(driver, message) {
-            return None;
-        }
-        let Some(xid) = xid else { return Some(driver.send_command(message)) };
-        let version = driver.state.shared.version;
-        driver.io.send_frame(&Frame { version, xid, message: message.clone() });
-        Some(xid)
+        let is_write = message.changes_switch();
+        // The switch may get an owner only once the guest has its features.
+        let may_pass =
+            !is_write && (self.courier.is_idle() || *message == Message::FeaturesRequest);
+        let Some(mandate) = self.mandate.filter(|_| !may_pass) else {
+            return self.ctx.send(message, xid);
+        };
+        let driver = &mut self.ctx.driver;
+        let (version, xid) =
+            (driver.state.shared.version, xid.unwrap_or_else(|| driver.io.out.reserve_xid()));
+        let may_send = !is_write || mandate.say == Writer::Ours;
+        (may_send && self.courier.push(&Frame { version, xid, message: message.clone() }))
+            .then_some(xid)
     }
 
     fn send_to_guest(&mut self, frame: &Frame) {
@@ -174,6 +231,35 @@ impl Host for GuestDriver<'_, '_> {
 
     fn source_of_move(&self) -> Option<Writer> {
         self.ctx.seat.source_of_move(&self.ctx.driver)
+    }
+
+    fn signer(&self) -> Option<NodeId> {
+        let driver = &self.ctx.driver;
+        driver
+            .read(|state| state.level() >= Level::FIFTH && state.nodes().len() > 1)
+            .then(|| driver.me())
+    }
+
+    fn has_one_guest(&self) -> bool {
+        self.mandate.is_some()
+    }
+
+    fn is_repeating(&self) -> bool {
+        self.ctx.driver.io.node.registry.shared_guest.is_repeating.load(Ordering::Relaxed)
+    }
+
+    fn guest_hears(&mut self, packet: &[u8], is_own: bool) {
+        self.sightings().note_heard(packet, is_own, self.now());
+    }
+
+    fn guest_has_heard(&self, packet: &[u8]) -> Option<bool> {
+        self.sightings().heard(packet, self.now())
+    }
+
+    fn guest_sends(&mut self, packet: &[u8]) {
+        if self.mandate.is_some() {
+            self.sightings().note_sent(packet, self.ctx.driver.state.dpid, self.now());
+        }
     }
 
     fn report_gap(&mut self) {

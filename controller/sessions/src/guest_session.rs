@@ -1,13 +1,16 @@
 //! A session's guest: maintains the link, drives the relay, and publishes its state.
 
 use crate::guest::{Link, LinkEvent};
-use crate::guest_driver::{GuestDriver, SeatContext};
+use crate::guest_deciding::Deciding;
+use crate::guest_driver::{GuestDriver, Mandate, SeatContext};
 use crate::outbox::HIGH_WATER;
 use crate::timers::Timer;
+use baton_common::clock::unix_ms;
 use baton_common::log_target;
 use baton_common::registry::GuestView;
+use guest::deciding::Courier;
 use guest::{Count, Memory, Relay, State, TICK_EVERY, Violation};
-use migration::seat::{Body, HandOver, Io};
+use migration::seat::{Body, HandOver, Io, Writer};
 use network::declared::Target;
 use openflow::framing::Frames;
 use openflow::{Frame, Refusal};
@@ -28,6 +31,9 @@ pub(crate) struct GuestSession {
     /// Time before the next attempt to connect.
     pause: Duration,
     declared: Arc<Target>,
+    mandate: Option<Mandate>,
+    courier: Courier,
+    deciding: Deciding,
     view: GuestView,
     /// Messages that the view and the metrics do not show yet.
     counts: [u64; Count::ALL.len()],
@@ -61,28 +67,44 @@ impl GuestSession {
             awaits_hello: false,
             pause: MIN_PAUSE,
             declared: Arc::default(),
+            mandate: None,
+            // A batch takes a round trip, so no session has sent one in each microsecond.
+            courier: Courier::new(unix_ms() * 1_000),
+            deciding: Deciding::default(),
             view: GuestView::default(),
             counts: Default::default(),
         }
     }
 
-    /// Reads what is declared for the switch.
+    /// Reads what is declared for the switch, and which guest decides.
     pub(crate) fn follow_log(&mut self, ctx: &mut SeatContext<'_>) {
         self.declared = ctx.driver.declared();
+        self.mandate = Mandate::read(&ctx.driver);
+        let before = std::mem::replace(
+            &mut self.view.decides,
+            self.mandate.map(|it| it.say == Writer::Ours),
+        );
+        if before == Some(true) && self.view.decides != before {
+            self.courier.end_term();
+        }
     }
 
     /// Passes on what the seat has decided; to be called after every call of the seat.
     pub(crate) fn follow_seat(&mut self, ctx: &mut SeatContext<'_>) {
         let (relay, now) = (self.relay.as_ref(), ctx.driver.now());
-        let (room, is_answering) =
-            relay.map_or((0, false), |it| (it.room(now), it.is_answering(now)));
+        let (room, is_answering) = match self.mandate {
+            // The packet-ins have gone to the guests before the seat saw them.
+            Some(_) => (usize::MAX, false),
+            None => relay.map_or((0, false), |it| (it.room(now), it.is_answering(now))),
+        };
         ctx.seat.follow_guest(
             &mut ctx.driver,
             room,
             is_answering,
             self.view.state == State::Behind,
         );
-        let heard = ctx.seat.take_heard();
+        let mut heard = ctx.seat.take_heard();
+        heard.retain(|_| self.mandate.is_none());
         self.with_relay(ctx, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
             relay.follow(host);
@@ -96,18 +118,21 @@ impl GuestSession {
 
     /// Handles a message from the switch; returns whether it concerns only the guest.
     pub(crate) fn handle_frame(&mut self, ctx: &mut SeatContext<'_>, frame: &Frame) -> bool {
-        self.with_relay(ctx, |relay, host| relay.handle_switch(host, frame)).unwrap_or(false)
+        self.with_host(ctx, |relay, deciding, host| {
+            deciding.handle_switch(relay, host, frame)
+                || relay.as_mut().is_some_and(|relay| relay.handle_switch(host, frame))
+        })
     }
 
     /// Handles late answers from a former owner's guest, and notes from other relays.
     pub(crate) fn handle_peer(&mut self, ctx: &mut SeatContext<'_>, message: HandOver) {
-        self.with_relay(ctx, |relay, host| match message.body {
-            Body::Late(bytes) => {
+        self.with_host(ctx, |relay, deciding, host| match (message.body, relay) {
+            (Body::Late(bytes), Some(relay)) => {
                 for frame in Frames::of(bytes.into()).flatten() {
                     relay.handle_late_from(host, message.from, frame.message);
                 }
             }
-            Body::Guest(note) => relay.handle_note(host, message.from, note),
+            (Body::Guest(note), relay) => deciding.handle_note(relay, host, message.from, note),
             _ => {}
         });
     }
@@ -136,6 +161,7 @@ impl GuestSession {
 
     pub(crate) fn tick(&mut self, ctx: &mut SeatContext<'_>) {
         ctx.driver.io.timers.set(Timer::Guest, TICK_EVERY);
+        self.courier.tick();
         // The guest is not read while the switch is slow, so its silence means nothing.
         if ctx.driver.io.out.waiting() >= HIGH_WATER {
             return;
@@ -163,8 +189,10 @@ impl GuestSession {
             (ctx.driver.state.shared.version, ctx.driver.io.node.config.guest.patience);
         ctx.driver.io.timers.set(Timer::Guest, TICK_EVERY);
         self.awaits_hello = true;
+        self.view.connected_at = ctx.driver.now();
+        self.follow_log(ctx);
         let memory = std::mem::take(&mut self.memory);
-        self.with_host(ctx, |relay, host| {
+        self.with_host(ctx, |relay, _, host| {
             *relay = Some(Relay::reopen(host, version, timeouts, memory));
         });
     }
@@ -224,18 +252,28 @@ impl GuestSession {
         ctx: &mut SeatContext<'_>,
         act: impl FnOnce(&mut Relay, &mut GuestDriver<'_, '_>) -> T,
     ) -> Option<T> {
-        self.with_host(ctx, |relay, host| relay.as_mut().map(|relay| act(relay, host)))
+        self.with_host(ctx, |relay, _, host| relay.as_mut().map(|relay| act(relay, host)))
     }
 
     fn with_host<T>(
         &mut self,
         ctx: &mut SeatContext<'_>,
-        act: impl FnOnce(&mut Option<Relay>, &mut GuestDriver<'_, '_>) -> T,
+        act: impl FnOnce(&mut Option<Relay>, &mut Deciding, &mut GuestDriver<'_, '_>) -> T,
     ) -> T {
         ctx.driver.look_at_clock();
-        let Self { link, declared, counts, relay, .. } = self;
-        let mut host = GuestDriver { ctx, link, declared, counts, late: None, changes: Vec::new() };
-        let result = act(relay, &mut host);
+        let Self { link, declared, counts, relay, courier, deciding, mandate, .. } = self;
+        let mut host = GuestDriver {
+            ctx,
+            link,
+            declared,
+            mandate: *mandate,
+            courier,
+            counts,
+            late: None,
+            changes: Vec::new(),
+        };
+        let result = act(relay, deciding, &mut host);
+        deciding.advance(relay, &mut host);
         host.send_late();
         host.send_changes();
         result

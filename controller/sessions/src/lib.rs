@@ -23,6 +23,7 @@ mod directory;
 mod driver;
 mod flusher;
 pub mod guest;
+mod guest_deciding;
 mod guest_driver;
 mod guest_session;
 pub mod keys;

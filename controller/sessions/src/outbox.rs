@@ -112,6 +112,12 @@ impl Outbox {
         })
     }
 
+    /// Returns a transaction id that no message gets.
+    pub(crate) fn reserve_xid(&mut self) -> Xid {
+        self.last_number = (self.last_number + 1) & NUMBER;
+        Xid(self.last_number)
+    }
+
     /// Appends a frame that has its transaction id already.
     pub(crate) fn send_frame(&mut self, frame: &Frame) {
         self.append(frame.message.type_name(), |bytes| frame.encode(bytes));

@@ -42,6 +42,7 @@ pub(crate) struct Inputs {
     pub(crate) is_open_vswitch: bool,
     pub(crate) lacks_port_translation: bool,
     pub(crate) has_guest: bool,
+    pub(crate) has_apps: bool,
     pub(crate) table: TableId,
     pub(crate) port_names: Arc<PortNames>,
     pub(crate) level: Level,
@@ -87,6 +88,7 @@ impl Builder {
             is_open_vswitch,
             lacks_port_translation,
             has_guest,
+            has_apps,
             table,
             port_names,
             level,
@@ -107,10 +109,11 @@ impl Builder {
         if is_same && Arc::ptr_eq(&declared, &self.declared) {
             return Arc::clone(&self.target);
         }
-        let (flows, has_new_vlans) = (
+        let (mut flows, has_new_vlans) = (
             UserFlows::of(&declared.flows),
             declared.vlans.digest() != self.declared.vlans.digest(),
         );
+        flows.continues |= has_apps && has_fifth_level;
         let has_pipeline = flat::Switch::has_pipeline(is_open_vswitch, version, has_guest);
         let setup = match is_same && !has_new_vlans && flows == known.flows {
             true => Arc::clone(known),

@@ -409,6 +409,9 @@ impl Session {
                 Timer::Guest => self.with_switch(|switch, io| {
                     switch.with_guest(io, GuestSession::tick);
                 })?,
+                Timer::GuestTurn => self.with_switch(|switch, io| {
+                    switch.with_guest(io, GuestSession::follow_seat);
+                })?,
                 Timer::Seat(timer) => {
                     self.with_switch(|switch, io| switch.handle_timer(io, timer))?
                 }

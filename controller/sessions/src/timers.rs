@@ -16,6 +16,8 @@ pub(crate) enum Timer {
     Admission,
     /// Checks whether the guest keeps up.
     Guest,
+    /// Checks whether a standby's guest may get a copy that waits for another switch.
+    GuestTurn,
     /// Checks whether the owner confirms packet-ins.
     Owner,
 }

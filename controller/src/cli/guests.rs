@@ -20,7 +20,15 @@ pub(super) fn table<'a>(guests: impl IntoIterator<Item = &'a Guest>) -> String {
         ("FORWARDED", |it| it.forwarded.to_string()),
         ("DROPPED", |it| it.dropped.to_string()),
     ];
-    format!("\n{}{}", out::columns(Format::Table, &guests, columns), disagreements(&guests))
+    let deciding = guests.iter().find(|it| it.decides == Some(true));
+    let deciding = deciding
+        .map(|it| format!("the guest of node {} decides for all switches\n", it.node))
+        .unwrap_or_default();
+    format!(
+        "\n{}{deciding}{}",
+        out::columns(Format::Table, &guests, columns),
+        disagreements(&guests)
+    )
 }
 
 fn disagreements(guests: &[&Guest]) -> String {
@@ -35,7 +43,13 @@ fn disagreements(guests: &[&Guest]) -> String {
     if lines.is_empty() {
         return lines;
     }
+    if guests.iter().any(|it| it.decides.is_some()) {
+        return format!(
+            "\nguests disagree; the switch keeps its flows, groups and meters if a standby takes over\n{lines}"
+        );
+    }
     format!(
-        "\nguests disagree; the switch keeps its flows, groups and meters when it moves\n{lines}"
+        "\nguests disagree; the switch keeps its flows, groups and meters when it moves\n{lines}\
+         next: let one guest decide for all switches: guest.mode = \"one\", or guest_mode=one in Mininet\n"
     )
 }

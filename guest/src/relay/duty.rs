@@ -13,10 +13,10 @@
 
 use super::{Relay, STALE_AFTER};
 use crate::liveness::Liveness;
-use crate::{Count, Host, TICK_EVERY};
+use crate::{Count, Host, TICK_EVERY, signature};
 use bytes::Bytes;
 use migration::seat::{Heard, Say};
-use openflow::{BufferId, Message, NiciraMessage, PacketIn, Xid};
+use openflow::{Action, BufferId, Message, NiciraMessage, PacketIn, PortNo, Xid};
 use std::time::Duration;
 
 /// Which packet-ins the guest is answering.
@@ -79,7 +79,15 @@ const COPIES_AT_ONCE: usize = 64;
 
 impl Relay {
     /// Takes in a packet-in that the seat has decided about.
-    pub fn handle_heard(&mut self, host: &mut impl Host, heard: Heard) {
+    pub fn handle_heard(&mut self, host: &mut impl Host, mut heard: Heard) {
+        let count = if matches!(heard, Heard::Own(_)) { Count::Given } else { Count::Copied };
+        let (Heard::Own(packet) | Heard::Copy(packet)) = &mut heard;
+        match signature::remove(packet) {
+            Some(node) if host.signer().is_some_and(|me| me != node) => return,
+            // A pause would count as the delay of the link.
+            Some(_) if !self.opening.is_writing() => return self.give(host, packet.clone(), count),
+            Some(_) | None => {}
+        }
         if matches!(heard, Heard::Copy(_)) && !host.wants_copies() {
             return;
         }
@@ -168,6 +176,7 @@ impl Relay {
     /// Takes note of a packet that the guest sends, and judges it; nothing if the message is no such packet.
     pub(super) fn judge(&mut self, host: &mut impl Host, message: &Message) -> Option<Need> {
         let (buffer_id, data) = packet_of(message)?;
+        host.guest_sends(data);
         if let Some(answered) = self.stopwatch.stop(buffer_id, data, host.now()) {
             host.answered(answered);
         }
@@ -190,7 +199,7 @@ impl Relay {
             }
             Need::Needless
         } else if is_probe(message) {
-            Need::Needed
+            need_of_probe(host, message)
         } else if self.answers_copies() && !self.copies.is_empty() {
             Need::Needless
         } else {
@@ -334,11 +343,26 @@ fn packet_of(message: &Message) -> Option<(BufferId, &[u8])> {
 
 /// Returns whether a message sends the guest's own LLDP frame or ARP request. Floodlight finds links, and POX's load balancer its
 /// servers, only by the frames of their own process.
-fn is_probe(message: &Message) -> bool {
+pub(super) fn is_probe(message: &Message) -> bool {
     let Message::PacketOut(out) = message else { return false };
-    let is_lldp_or_arp_request = matches!(
-        out.data.get(12..),
-        Some([0x88, 0xcc, ..] | [0x08, 0x06, _, _, _, _, _, _, 0, 1, ..])
-    );
-    is_lldp_or_arp_request && !out.in_port.is_ordinary()
+    (signature::is_lldp(&out.data) || is_arp_request(&out.data)) && !out.in_port.is_ordinary()
+}
+
+pub(super) fn is_arp_request(frame: &[u8]) -> bool {
+    matches!(frame.get(12..), Some([0x08, 0x06, _, _, _, _, _, _, 0, 1, ..]))
+}
+
+/// Many guests relay a host's ARP request to single ports of other switches. That is an answer, which one guest gives.
+fn need_of_probe(host: &impl Host, probe: &Message) -> Need {
+    let Message::PacketOut(out) = probe else { return Need::Unknown };
+    let floods =
+        |it: &Action| matches!(it, Action::Output { port: PortNo::FLOOD | PortNo::ALL, .. });
+    let is_needed = match host.has_one_guest() {
+        _ if signature::is_lldp(&out.data) => true,
+        // Ryu's router asks for the gateway of a new route once, and a standby has had the first reply too early.
+        true if matches!(host.say(), Say::Theirs(_)) => host.is_repeating(),
+        true => true,
+        false => out.actions.iter().any(floods) || host.guest_has_heard(&out.data) != Some(false),
+    };
+    if is_needed { Need::Needed } else { Need::Needless }
 }

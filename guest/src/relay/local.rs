@@ -7,8 +7,12 @@ use super::Relay;
 use super::duty::{DRAIN_XID, WINDOW_XID};
 use crate::Host;
 use crate::wanted::Request;
+use migration::seat::Say;
 use openflow::nicira::PacketInFormat;
-use openflow::{ErrorCode, GenerationId, Message, NiciraMessage, Role, RoleRequest, Version, Xid};
+use openflow::{
+    ErrorCode, GenerationId, Message, MultipartFlags, MultipartReply, MultipartReplyBody,
+    MultipartRequest, MultipartRequestBody, NiciraMessage, Role, RoleRequest, Version, Xid,
+};
 
 impl Relay {
     /// Deals with a request if it is about the connection; returns whether nothing is left to do.
@@ -55,6 +59,36 @@ impl Relay {
             self.config = Some(own);
             self.submit(host, Request { xid: None, message: Message::SetConfig(own) });
         }
+    }
+
+    /// Shows a standby's guest its own flows while it repeats a REST call; returns whether the request was for those. Ryu's router
+    /// forgets a route only if it finds the route's flow, which the deciding guest has deleted by then.
+    pub(super) fn answer_from_view(&self, host: &mut impl Host, request: &Request) -> bool {
+        let (
+            Message::MultipartRequest(MultipartRequest {
+                body: MultipartRequestBody::Flow(wanted),
+                ..
+            }),
+            Some(xid),
+        ) = (&request.message, request.xid)
+        else {
+            return false;
+        };
+        let is_repeating = host.is_repeating() && host.say() != Say::Ours;
+        if is_repeating {
+            let parts = self.view.flow_stats(wanted).map(|flow| (MultipartFlags::MORE, vec![flow]));
+            for (flags, flows) in parts.chain([(MultipartFlags::empty(), Vec::new())]) {
+                self.tell(
+                    host,
+                    xid,
+                    Message::MultipartReply(MultipartReply {
+                        flags,
+                        body: MultipartReplyBody::Flow(flows),
+                    }),
+                );
+            }
+        }
+        is_repeating
     }
 
     fn answer_nicira(

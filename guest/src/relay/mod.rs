@@ -35,10 +35,12 @@ use duty::{Duty, Separator};
 use late::{Late, Poll};
 use migration::seat::{Heard, Say};
 use openflow::channel::{Received, SwitchEnd};
-use openflow::{ErrorCode, ErrorMessage, Frame, GenerationId, Message, SwitchConfig, Version, Xid};
+use openflow::{
+    ErrorCode, ErrorMessage, Frame, GenerationId, Message, PortNo, SwitchConfig, Version, Xid,
+};
 use peers::{InForce, Peers};
 use requests::Waiting;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use take_over::{Arrival, Tables, Tenure};
 
@@ -103,6 +105,8 @@ pub struct Relay {
     copies: Recent,
     /// The guest's own packet-ins that no packet-out has answered.
     owed: Recent,
+    /// When it last sent an LLDP frame by each port, if that was a moment ago.
+    probed: BTreeMap<PortNo, Duration>,
     stopwatch: Stopwatch,
     window: Window,
     /// Packet-ins that wait until the guest has answered those of the other kind.
@@ -185,6 +189,7 @@ impl Relay {
             forwarded_at: Duration::ZERO,
             copies: Recent::default(),
             owed: Recent::default(),
+            probed: BTreeMap::new(),
             stopwatch: Stopwatch::default(),
             window: Window::new(),
             delayed: VecDeque::new(),
@@ -274,6 +279,7 @@ impl Relay {
         self.stopwatch.doubt(now.saturating_sub(TICK_EVERY / 2));
         self.copies.expire(now);
         self.owed.expire(now);
+        self.probed.retain(|_, at| now < *at + crate::signature::FREQUENT);
         self.stopwatch.expire(now.saturating_sub(self.timeouts.timeout + TICK_EVERY));
         self.view.expire(now);
         self.unsent.expire(now);

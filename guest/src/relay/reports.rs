@@ -1,15 +1,13 @@
 //! The way from the switch to the guest.
 
+use super::duty::is_arp_request;
 use super::{InForce, Relay, Tables};
 use crate::liveness::Liveness;
 use crate::opening::OPEN_FOR;
+use crate::xids::renumber;
 use crate::{Answered, Count, Host, reserved};
 use migration::seat::Say;
 use openflow::{ErrorCode, FlowRemoved, Frame, Message, NiciraMessage, PacketIn, PortReason, Xid};
-use std::ops::Range;
-
-/// Where a message has its transaction id.
-const XID: Range<usize> = 4..8;
 
 impl Relay {
     /// Takes in a message of the switch; returns whether it concerns the guest alone.
@@ -53,6 +51,9 @@ impl Relay {
         }
         if reserved::is_cookie(packet.cookie) {
             packet.cookie = PacketIn::NO_COOKIE;
+        }
+        if is_arp_request(&packet.data) {
+            host.guest_hears(&packet.data, count == Count::Given);
         }
         self.stopwatch
             .start(&packet, Answered { given_at: host.now(), is_copy: count == Count::Copied });
@@ -98,17 +99,12 @@ impl Relay {
             return true;
         }
         let Some(xid) = self.xids.resolve(frame) else { return false };
-        let mut answer = frame.message.clone();
+        let mut answer = renumber(frame, xid).message;
         match &mut answer {
             Message::MultipartReply(reply) => reserved::hide(&mut reply.body, host.declared()),
             Message::GetConfigReply(config) => {
                 let suppressed = self.config.filter(|_| host.say() != Say::Ours);
                 *config = self.end.own_config(suppressed.unwrap_or(*config));
-            }
-            Message::Error(error) if error.data.get(XID) == Some(&frame.xid.0.to_be_bytes()) => {
-                let mut quote = error.data.to_vec();
-                quote[XID].copy_from_slice(&xid.0.to_be_bytes());
-                error.data = quote.into();
             }
             _ => {}
         }

@@ -1,17 +1,17 @@
 //! The way from the guest to the switch. Requests keep their order, so a barrier waits behind a write that waits.
 
-use super::duty::{DRAIN_WITHIN, Need, sends_packet};
+use super::duty::{DRAIN_WITHIN, Need, is_probe, sends_packet};
 use super::{Arrival, Duty, Relay, STALE_AFTER, Tables, Tenure};
 use crate::change::Change;
 use crate::place::is_permanent;
 use crate::reserved::Reach;
 use crate::wanted::Request;
-use crate::{Count, Host};
+use crate::{Count, Host, signature};
 use migration::NodeId;
 use migration::seat::Say;
 use openflow::{
-    BufferId, BundleAdd, BundleControl, BundleControlType, ErrorCode, Message, MultipartRequest,
-    MultipartRequestBody, NiciraMessage, Version, Xid,
+    Action, BufferId, BundleAdd, BundleControl, BundleControlType, ErrorCode, Message,
+    MultipartRequest, MultipartRequestBody, NiciraMessage, Version, Xid,
 };
 use std::time::Duration;
 
@@ -129,6 +129,13 @@ impl Relay {
     pub(super) fn submit(&mut self, host: &mut impl Host, mut request: Request) {
         self.follow_tenure(host);
         let need = self.judge(host, &request.message);
+        if is_probe(&request.message)
+            && let (Message::PacketOut(probe), Some(node)) = (&mut request.message, host.signer())
+            && signature::is_lldp(&probe.data)
+        {
+            let is_frequent = matches!(probe.actions[..], [Action::Output { port, .. }] if self.probed.insert(port, host.now()).is_some());
+            signature::sign(&mut probe.data, node, is_frequent);
+        }
         match (need, host.say()) {
             (Some(Need::Needless), _) => {
                 host.count(Count::Suppressed);
@@ -138,6 +145,10 @@ impl Relay {
                 return self.forward(host, owner, &request.message);
             }
             (Some(Need::Needed | Need::Unknown) | None, _) => {}
+        }
+        // A REST call's writes are no configuration, so a take-over makes up for them.
+        if host.is_repeating() && !self.opening.is_writing() {
+            self.opening.end();
         }
         let is_opening = self.opening.note(&request, host.now());
         let mut is_standbys = self.is_standby(is_opening) || self.awaits_opening();
@@ -186,6 +197,12 @@ impl Relay {
     pub(super) fn work_off(&mut self, host: &mut impl Host) {
         while let Some(waiting) = self.waiting.pop_front() {
             let request = &waiting.request;
+            if host.now() > waiting.at + signature::MAX_WAIT
+                && signature::is_frequent(&request.message)
+            {
+                host.count(Count::Suppressed);
+                continue;
+            }
             // A deletion of all flows that has waited is no late answer either.
             if matches!(host.say(), Say::Theirs(_))
                 && Change::of(&request.message, self.version)
@@ -206,7 +223,7 @@ impl Relay {
                 (true, None) => false,
                 // The owner's guest must see the effect of its suppressed writes.
                 (false, None) if host.say() == Say::Ours => false,
-                (false, _) => self.send(host, request),
+                (false, _) => self.answer_from_view(host, request) || self.send(host, request),
             };
             if !is_done {
                 return self.waiting.push_front(waiting);

@@ -166,7 +166,11 @@ impl Relay {
         } else {
             self.missed.difference(inventory, self.timeouts.timeout)
         };
-        let differences = [news.unwrap_or_default(), missed, self.unsent.difference(inventory)];
+        // The one guest's later flows may use groups that it has numbered by chance. The switch refuses one that has just come.
+        let succeeds = host.has_one_guest() && self.tenure != Tenure::Owner(Arrival::First);
+        let lacking = if succeeds { self.view.lacking(inventory) } else { Difference::default() };
+        let differences =
+            [news.unwrap_or_default(), missed, self.unsent.difference(inventory), lacking];
         let stages = differences.into_iter().flat_map(Difference::into_stages);
         if ![leftovers(inventory, self.keeps_rules(host))]
             .into_iter()

@@ -68,6 +68,10 @@ impl Flows {
         }
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = &FlowMod> {
+        self.entries.values().map(|entry| &entry.flow)
+    }
+
     /// Returns the entries that the change replaces or deletes.
     pub(super) fn note(
         &mut self,

@@ -10,12 +10,13 @@ pub(crate) use difference::Difference;
 
 use crate::change::{Change, Key};
 use crate::inventory::Inventory;
-use crate::place::{uses_group, uses_meter};
+use crate::place::{Filter, uses_group, uses_meter};
 use flows::Flows;
 use numbered::Numbered;
 use openflow::{
-    FlowMod, FlowRemoved, FlowStatsRequest, GroupId, GroupMod, Message, MeterId, MeterMod,
-    MultipartRequestBody, Version, Xid,
+    FlowMod, FlowModFlags, FlowRemoved, FlowStats, FlowStatsRequest, GroupId, GroupMod,
+    GroupModCommand, Message, MeterId, MeterMod, MeterModCommand, MultipartRequestBody, Version,
+    Xid,
 };
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -110,6 +111,37 @@ impl Wanted {
         }
     }
 
+    /// Returns the flows that a request selects, as a switch without traffic would report them.
+    pub(crate) fn flow_stats(&self, request: &FlowStatsRequest) -> impl Iterator<Item = FlowStats> {
+        let FlowStatsRequest { table_id, out_port, out_group, cookie, cookie_mask, fields } =
+            request.clone();
+        let filter = Filter::of(&FlowMod {
+            table_id,
+            out_port,
+            out_group,
+            cookie,
+            cookie_mask,
+            fields,
+            ..FlowMod::delete()
+        });
+        self.flows.iter().filter(move |flow| filter.selects(flow)).cloned().map(|flow| FlowStats {
+            table_id: flow.table_id,
+            duration_sec: 0,
+            duration_nsec: 0,
+            priority: flow.priority,
+            idle_timeout: flow.idle_timeout,
+            hard_timeout: flow.hard_timeout,
+            flags: FlowModFlags::empty(),
+            importance: 0,
+            cookie: flow.cookie,
+            packet_count: 0,
+            byte_count: 0,
+            other_stats: Vec::new(),
+            fields: flow.fields,
+            instructions: flow.instructions,
+        })
+    }
+
     /// Returns what an inventory must ask, to be compared with any of `all`.
     pub(crate) fn questions(all: &[&Self]) -> Vec<MultipartRequestBody> {
         let groups = all.iter().any(|it| it.groups.matters());
@@ -135,6 +167,23 @@ impl Wanted {
             drop_groups,
             drop_meters,
         }
+    }
+
+    /// Returns the writes that add the groups and meters whose numbers the switch lacks.
+    pub(crate) fn lacking(&self, inventory: &Inventory) -> Difference {
+        let adds = |it: &Request| {
+            matches!(
+                it.message,
+                Message::GroupMod(GroupMod { command: GroupModCommand::Add, .. })
+                    | Message::MeterMod(MeterMod { command: MeterModCommand::Add, .. })
+            )
+        };
+        let [put_meters, put_groups] = [
+            self.meters.difference(&inventory.meters).0,
+            self.groups.difference(&inventory.groups).0,
+        ]
+        .map(|all| all.into_iter().filter(adds).map(|it| Request { xid: None, ..it }).collect());
+        Difference { put_meters, put_groups, ..Difference::default() }
     }
 
     /// Returns where the switch differs, leaving out what either side has written after `until`. Of the flows that only the

@@ -3,7 +3,7 @@
 //! The agenda is kept like the application's state, and changes together with it. So each item causes one event, at whichever node
 //! serves the switch then. What is on its way is not kept: the next node sends it again.
 
-use super::errand::{Errand, Task};
+use super::errand::{Errand, Proposal, Task};
 use super::table::Table;
 use baton_app::limits::MAX_STATE;
 use baton_app::protocol::{Command, Event, Input, Reply};
@@ -64,6 +64,8 @@ pub(crate) enum Request {
 pub(crate) enum Step {
     Commands(Dpid, Vec<u8>),
     Begin(Request),
+    /// Commands for the log, encoded. Needs level 5.
+    Log(Vec<u8>),
 }
 
 /// What an event adds to the agenda.
@@ -95,6 +97,8 @@ pub enum Outgoing {
     Errand(Dpid, Errand, u64),
     /// To the application.
     Work(Input),
+    /// To the log.
+    Proposal(Proposal),
 }
 
 /// Is set in the numbers of [`Event::Work`].
@@ -246,6 +250,15 @@ impl Agenda {
             let age = unix_ms.saturating_sub(first);
             if age >= TIMEOUT_MS {
                 self.answer(id, Err(format!("no answer within {} s", TIMEOUT_MS / 1_000)), unix_ms);
+            } else if let Some((_, Step::Log(ops))) = self.steps.get(&id) {
+                // A second proposal could follow that of the next step.
+                self.errands.insert(id, (first, first + TIMEOUT_MS));
+                outgoing.push(Outgoing::Proposal(Proposal {
+                    app: self.app.clone(),
+                    from: self.dpid,
+                    id,
+                    ops: ops.clone(),
+                }));
             } else if let Some((to, task)) = self.task(id) {
                 self.errands.insert(id, (first, unix_ms + RETRY_MS.max(age / 2)));
                 outgoing.push(Outgoing::Errand(
@@ -270,6 +283,17 @@ impl Agenda {
 
     /// Takes in the answer to an errand. Commands that fail end those of their event.
     pub fn answer(&mut self, id: u64, result: Result<String, String>, unix_ms: u64) {
+        if let Some((_, Step::Log(_))) = self.steps.get(&id) {
+            self.errands.remove(&id);
+            self.steps.remove(&id);
+            if let Err(why) = result {
+                self.begin(
+                    Request::Error(format!("a declaration or a move has failed: {why}")),
+                    unix_ms,
+                );
+            }
+            return;
+        }
         let Some((to, _)) = self.errands.remove(&id).and_then(|_| self.task(id)) else { return };
         match (self.steps.remove(&id), result.map_err(|why| format!("switch {to}: {why}"))) {
             (None, result) => drop(self.answers.insert(id, result)),

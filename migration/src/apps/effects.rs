@@ -1,9 +1,10 @@
 //! Sorts the commands of one event by when and where they take effect.
 
 use super::agenda::{Additions, Request, Step};
-use crate::ownership::{AppWrite, Declaration, ObjectKind, Op, Timeouts};
+use crate::NodeId;
+use crate::ownership::{AppWrite, Declaration, Level, MoveRequest, ObjectKind, Op, Timeouts};
 use baton_app::protocol::{Command, tag_of};
-use baton_app::{CLUSTER, limits};
+use baton_app::{CLUSTER, Question, limits};
 use network::declared::{PortNames, cookie};
 use network::{PortTable, Vlans};
 use openflow::{
@@ -20,8 +21,11 @@ pub struct Effects {
     pub additions: Additions,
     /// Writes of the cluster's state.
     pub writes: Vec<AppWrite>,
-    /// Declared flows.
+    /// Declared flows, below level 5. From then on they wait in the agenda, so that no crash loses them.
     pub declarations: Vec<Op>,
+    /// How many commands for the log wait there.
+    pub(crate) proposals: usize,
+    level: Level,
     pub(crate) ticks_soon: bool,
     /// The status and the body for a request.
     pub response: Option<(u16, String)>,
@@ -39,19 +43,38 @@ pub struct Arrival<'a> {
 const STEP_BYTES: usize = 256 << 10;
 
 impl Effects {
-    /// Returns the effects of an event of `app` at the switch `dpid`.
+    /// Returns the effects of an event of `app` at the switch `dpid`, in a cluster below level 5.
     pub fn of(
         app: &str,
         dpid: Dpid,
         commands: Vec<Command>,
         arrival: Option<Arrival<'_>>,
     ) -> Result<Self, String> {
-        let mut effects = Self::default();
+        Self::at_level(Level::FOURTH, app, dpid, commands, arrival)
+    }
+
+    /// Returns the same in a cluster of any level.
+    pub fn at_level(
+        level: Level,
+        app: &str,
+        dpid: Dpid,
+        commands: Vec<Command>,
+        arrival: Option<Arrival<'_>>,
+    ) -> Result<Self, String> {
+        let mut effects = Self { level, ..Self::default() };
         for command in commands {
             match command {
                 Command::At(at, command) => effects.add(app, (dpid, at), *command, None)?,
                 command => effects.add(app, (dpid, dpid), command, arrival)?,
             }
+        }
+        if level >= Level::FIFTH && !effects.declarations.is_empty() {
+            let ops = std::mem::take(&mut effects.declarations);
+            effects.proposals = ops.len();
+            effects.additions.steps.insert(
+                0,
+                Step::Log(postcard::to_stdvec(&ops).map_err(|error| error.to_string())?),
+            );
         }
         Ok(effects)
     }
@@ -65,7 +88,23 @@ impl Effects {
     ) -> Result<(), String> {
         let arrival = || arrival.ok_or("this event has no packet to forward");
         match command {
-            Command::Flow(flow) => self.send(way, Message::FlowMod(own_flow(app, *flow)))?,
+            Command::Port(_) | Command::Move { .. } | Command::Ask(_, Question::Switches)
+                if self.level < Level::FIFTH =>
+            {
+                return Err(format!("ports, moves and the list of switches need {FIFTH_LEVEL}"));
+            }
+            Command::Flow(flow) => {
+                self.send(way, Message::FlowMod(own_flow(app, *flow, self.level)?))?
+            }
+            Command::Port(port) => self.send(way, Message::PortMod(*port))?,
+            Command::Move { .. } if at == CLUSTER => return Err(NO_SWITCH.to_owned()),
+            Command::Move { to } => self.declarations.push(Op::Open(MoveRequest {
+                dpid: at,
+                candidates: vec![NodeId(to)],
+                reason: format!("application {app}"),
+                deadline_ms: MOVE_DEADLINE_MS,
+                ..MoveRequest::default()
+            })),
             Command::Send { actions, data: Some(data) } => {
                 self.send(way, Message::PacketOut(PacketOut::new(actions, data)))?
             }
@@ -98,7 +137,9 @@ impl Effects {
                     .chain(again)
                     .try_for_each(|it| self.send(way, Message::MeterMod(it)))?;
             }
-            Command::Ask(..) if at == CLUSTER => return Err(NO_SWITCH.to_owned()),
+            Command::Ask(_, question) if at == CLUSTER && question != Question::Switches => {
+                return Err(NO_SWITCH.to_owned());
+            }
             Command::Ask(name, question) => self.begin(Request::Question { name, at, question }),
             Command::Work { name, json } => self.begin(Request::Work { name, json }),
             Command::Timer { name, after_ms, repeats } => {
@@ -162,6 +203,8 @@ impl Effects {
     }
 }
 
+const MOVE_DEADLINE_MS: u64 = 2_000;
+const FIFTH_LEVEL: &str = "cluster level 5: finish the upgrade";
 const NO_SWITCH: &str = "the copy for the cluster is no switch; name one, as in copy.at(1).flow(…)";
 
 fn encode(message: &Message, version: Version) -> Result<Vec<u8>, String> {
@@ -170,15 +213,38 @@ fn encode(message: &Message, version: Version) -> Result<Vec<u8>, String> {
     Ok(bytes)
 }
 
-fn own_flow(app: &str, flow: FlowMod) -> FlowMod {
-    let cookie = cookie::of_app(app);
-    match flow.command {
-        // Priority 0 is that of Baton's own table-miss flow.
-        FlowModCommand::Add => {
-            FlowMod { cookie, cookie_mask: 0, priority: flow.priority.max(1), ..flow }
-        }
-        _ => FlowMod { cookie, cookie_mask: u64::MAX, ..flow },
+/// Returns a flow with a cookie that has the application's name, and the cookie that the application has given.
+fn own_flow(app: &str, flow: FlowMod, level: Level) -> Result<FlowMod, String> {
+    let (own, is_add) = (cookie::of_app(app), flow.command == FlowModCommand::Add);
+    if level < Level::FIFTH {
+        return match is_add {
+            // An owner of release 0.4 would replace its table-miss flow.
+            true => {
+                Ok(FlowMod { cookie: own, cookie_mask: 0, priority: flow.priority.max(1), ..flow })
+            }
+            false if flow.cookie_mask == 0 => {
+                Ok(FlowMod { cookie: own, cookie_mask: u64::MAX, ..flow })
+            }
+            false => Err(format!("a choice of flows by cookie needs {FIFTH_LEVEL}")),
+        };
     }
+    if is_add {
+        return Ok(FlowMod {
+            cookie: own ^ flow.cookie.min(cookie::MAX_GIVEN),
+            cookie_mask: 0,
+            ..flow
+        });
+    }
+    let chosen = flow.cookie & flow.cookie_mask;
+    if chosen >= cookie::MAX_GIVEN
+        || flow.cookie_mask != 0 && flow.cookie_mask & cookie::MAX_GIVEN == 0
+    {
+        return Err(format!(
+            "only a cookie below {:#x} can choose flows, because the other bits name the application",
+            cookie::MAX_GIVEN
+        ));
+    }
+    Ok(FlowMod { cookie: own ^ chosen, cookie_mask: flow.cookie_mask | !cookie::MAX_GIVEN, ..flow })
 }
 
 fn declaration(
@@ -241,5 +307,34 @@ impl Arrival<'_> {
             ports = open.map(|entry| entry.port.port_no).filter(|port| *port != in_port).collect();
         }
         Ok(self.vlans.outputs(vlan, tag, ports))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::apps::agenda::{Agenda, Outgoing};
+
+    #[test]
+    fn the_next_owner_proposes_a_declaration_that_the_log_has_not_answered() {
+        let (dpid, mut kept) = (Dpid(1), baton_app::State::default());
+        let declare = Command::Declare { dpid, name: "a".to_owned(), flow: None };
+        let mut take_over = |from: &mut Agenda| {
+            from.take_changes().iter().for_each(|change| kept.apply(change));
+            Agenda::load("app", dpid, &kept)
+        };
+        let mut first = Agenda::load("app", dpid, &Default::default());
+        first.add(
+            Effects::at_level(Level::FIFTH, "app", dpid, vec![declare], None).unwrap().additions,
+            1,
+        );
+        assert_eq!([1, 500].map(|ms| first.outgoing(ms).len()), [1, 0]);
+        let mut second = take_over(&mut first);
+        let [Outgoing::Proposal(proposal)] = &second.outgoing(600)[..] else {
+            panic!("it is lost")
+        };
+        assert_eq!(proposal.ops(), [declaration("app", dpid, "a", None).unwrap()]);
+        second.answer(proposal.id, Ok(String::new()), 601);
+        assert!(take_over(&mut second).outgoing(700).is_empty());
     }
 }

@@ -1,10 +1,11 @@
 //! What an application at one switch wants of any switch, its own included. It is sent again until it is answered.
 
 use crate::NodeId;
-use crate::ownership::Ownership;
+use crate::ownership::{MoveRequest, Op, Ownership};
 use baton_app::Question;
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 /// A request to the owner of a switch.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -36,12 +37,31 @@ pub struct Done {
     pub result: Result<String, String>,
 }
 
+/// What an application wants of the log: declarations, and moves.
+#[derive(Clone, Debug)]
+pub struct Proposal {
+    pub(crate) app: String,
+    pub(crate) from: Dpid,
+    pub(crate) id: u64,
+    pub(super) ops: Vec<u8>,
+}
+
 /// Time for a switch that has no session in the log. Its owner still answers if that is because an application is down everywhere.
 const UNSERVED_MS: u64 = 300;
 
 impl Errand {
-    /// Returns the node that serves the switch `to` with the errand, or the answer if no node can.
+    /// Returns the node that serves the switch `to` with the errand, or the answer if that needs no node, or no node can.
     pub fn route(self, to: Dpid, age_ms: u64, state: &Ownership) -> Result<(NodeId, Self), Done> {
+        if self.task == Task::Question(Question::Switches) {
+            let rows = state.switches().iter().map(|(dpid, it)| {
+                (
+                    *dpid,
+                    it.owner.map(|node| node.0),
+                    it.connected.keys().map(|node| node.0).collect(),
+                )
+            });
+            return Err(Done { app: self.app, id: self.id, result: Ok(Question::switches(rows)) });
+        }
         let switch =
             state.switches().get(&to).filter(|it| !it.connected.is_empty() || age_ms < UNSERVED_MS);
         // A node that is connected is about to become the owner, or has been replaced when the errand is sent again.
@@ -53,5 +73,28 @@ impl Errand {
                 result: Err("no node serves it".to_owned()),
             }),
         }
+    }
+}
+
+impl Proposal {
+    /// Time for the log's answer. The agenda waits a little longer.
+    pub const TIMEOUT: Duration = Duration::from_secs(9);
+
+    /// Returns its commands, in order.
+    pub fn ops(&self) -> Vec<Op> {
+        postcard::from_bytes(&self.ops).unwrap_or_default()
+    }
+}
+
+impl MoveRequest {
+    /// Returns whether the switch is at one of the candidates, or on its way to them.
+    #[doc(hidden)]
+    pub fn is_met(&self, state: &Ownership) -> bool {
+        state.switches().get(&self.dpid).is_some_and(|switch| {
+            let running = switch.migration.and_then(|id| state.migrations().get(&id));
+            running.map_or(switch.owner.is_some_and(|it| self.candidates.contains(&it)), |it| {
+                it.candidates == self.candidates
+            })
+        })
     }
 }

@@ -11,6 +11,7 @@ pub mod chain;
 pub mod effects;
 pub mod errand;
 pub(crate) mod journal;
+pub(crate) mod priorities;
 pub mod replica;
 mod table;
 mod undo;

@@ -46,6 +46,12 @@ impl Ownership {
         &self.later.apps.maps
     }
 
+    /// Returns the revision of the last write to any of those maps.
+    #[doc(hidden)]
+    pub fn apps_revision(&self) -> u64 {
+        self.later.apps.revision
+    }
+
     /// Returns the bytes of all maps after a write, or why it is refused.
     pub fn check_app_write(
         &self,

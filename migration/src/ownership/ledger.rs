@@ -92,6 +92,11 @@ impl EventWrite {
 }
 
 impl Ownership {
+    /// Returns each application that has left something at a switch, with that switch.
+    pub fn recorded_apps(&self) -> impl Iterator<Item = (Dpid, &str)> {
+        self.later.ledgers.iter().flat_map(|(dpid, it)| it.apps.keys().map(|app| (*dpid, &**app)))
+    }
+
     pub(crate) fn ledger(&self, dpid: Dpid) -> Option<&Ledger> {
         self.later.ledgers.get(&dpid)
     }

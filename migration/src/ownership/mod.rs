@@ -22,6 +22,7 @@ mod balancer;
 mod changes;
 mod command;
 mod connections;
+mod decider;
 mod declared;
 mod drain;
 mod encoding;
@@ -76,6 +77,7 @@ pub use command::{Command, Done, Kind, MoveRequest, Op, Refusal, Reply};
 pub use connections::{
     CONNECTION_FLOWS, Connection, MAX_CONNECTION_NAME, MAX_CONNECTIONS, Protection,
 };
+pub use decider::Decider;
 pub use declared::{
     Declaration, Declarations, MAX_OBJECT_NAME, MAX_OBJECTS, Object, SERVICE_OBJECTS, is_managed,
     service_actor,

@@ -8,7 +8,7 @@ use super::{Io, Marker, Reading, SwitchStatus};
 use crate::gate::Mode;
 use crate::ownership::Level;
 use crate::{MigrationId, NodeId};
-use openflow::{PacketIn, Role};
+use openflow::{Dpid, PacketIn, Role};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -90,6 +90,27 @@ pub enum GuestNote {
         /// Whether a failure of the node or its guest could lose one.
         has_late: bool,
     },
+    /// From the deciding guest's node to the owner: send these requests to the switch.
+    Carry {
+        /// The term of the guest.
+        term: u64,
+        /// The number of the batch. A repetition has the same.
+        id: u64,
+        /// A stream of OpenFlow messages.
+        requests: Vec<u8>,
+    },
+    /// The reply.
+    Carried {
+        /// That of the batch.
+        id: u64,
+        /// How many of its requests the switch has handled. The others are for the next owner.
+        done: u32,
+        /// The switch's replies and errors.
+        replies: Vec<u8>,
+    },
+    /// From the deciding guest's node to all others: the guest has got the packets with these digests. If it had sent one itself,
+    /// the digest comes with the switch at which it did.
+    Heard(Vec<(u64, Option<Dpid>)>),
 }
 
 /// The writes with which a guest has started.
@@ -112,7 +133,12 @@ impl GuestNote {
             Self::Ask { .. } | Self::Confirm { .. } | Self::Configuration(_) | Self::Changed(_) => {
                 Level::THIRD
             }
-            Self::Received(_) | Self::AskLate { .. } | Self::HasLate { .. } => Level::FIFTH,
+            Self::Received(_)
+            | Self::AskLate { .. }
+            | Self::HasLate { .. }
+            | Self::Carry { .. }
+            | Self::Carried { .. }
+            | Self::Heard(_) => Level::FIFTH,
         }
     }
 }

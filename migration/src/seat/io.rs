@@ -1,6 +1,7 @@
 //! The interface between a seat and its node.
 
 use super::{Guarantees, HandOver, Party};
+use crate::apps::errand::Proposal;
 use crate::delivery::{Delivery, Gap, Limitation};
 use crate::engine::{self, Engine, Outcome};
 use crate::gate::{Mode, Order};
@@ -72,6 +73,17 @@ pub trait Io {
     /// Returns how long the oldest unanswered packet-in of any switch has waited at this node.
     fn waiting(&self) -> Duration {
         Duration::ZERO
+    }
+
+    /// Proposes an application's commands, and sends this node the [answer](Proposal::answer).
+    fn propose_for_app(&mut self, proposal: Proposal) {
+        self.propose_in_order(proposal.ops());
+        self.tell(self.me(), proposal.answer(self.me(), Ok(())));
+    }
+
+    /// Returns whether one guest decides for all switches, so that an owner answers no packet-ins.
+    fn has_one_guest(&self) -> bool {
+        false
     }
 
     /// Returns whether this node's guest needs the packet-ins of switches of which the node is no standby.

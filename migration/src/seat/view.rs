@@ -43,6 +43,8 @@ pub(super) struct LogView {
     pub(super) token: Token,
     pub(super) delivery: Delivery,
     pub(super) has_one_node: bool,
+    /// Whether at most one node is connected with the switch.
+    pub(super) has_one_session: bool,
     /// How many switches the cluster has.
     pub(super) switches: usize,
     /// Whether this node is to be `EQUAL`.
@@ -169,6 +171,7 @@ impl LogView {
             owner,
             delivery: state.delivery_of(dpid),
             has_one_node: state.nodes().len() == 1,
+            has_one_session: state.switches().get(&dpid).is_none_or(|it| it.connected.len() <= 1),
             switches: state.switches().len(),
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),

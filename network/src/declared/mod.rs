@@ -7,7 +7,7 @@ mod target;
 mod written;
 
 pub use crate::compat::declared::*;
-pub use notation::{NoSpec, Spec};
+pub use notation::{NoSpec, Spec, parse_flow};
 pub use port_names::PortNames;
 pub use setup::{Former, RULES_PRIORITY, Setup, UserFlows};
 pub use tables::{

@@ -64,7 +64,7 @@ impl Spec {
     pub fn read_with(kind: Kind, text: &str, ports: &dyn Ports) -> Result<Self, NoSpec> {
         let (spec, adds) = match kind {
             Kind::Flow => {
-                let flow = ofctl::parse_flow(&spelt_out(text), ports).map_err(explain_continue)?;
+                let flow = parse_flow(text, ports)?;
                 let adds = flow.command == FlowModCommand::Add;
                 (Self::Flow(flow), adds)
             }
@@ -183,6 +183,11 @@ impl Spec {
             && !flow.instructions.iter().any(goes_on)
             && !continues(flow)
     }
+}
+
+/// Reads a flow as `ovs-ofctl` does. Its last action may also be `continue`.
+pub fn parse_flow(text: &str, ports: &dyn Ports) -> Result<FlowMod, ParseError> {
+    ofctl::parse_flow(&spelt_out(text), ports).map_err(explain_continue)
 }
 
 /// Returns the actions that `continue` stands for.

@@ -66,8 +66,8 @@ pub struct UserFlows {
     pub(crate) mirrors: BTreeSet<u64>,
     /// Whether they include rules as release 0.2 declared them.
     pub(crate) has_rules: bool,
-    /// Whether one of them says `continue`.
-    pub(crate) continues: bool,
+    /// Whether one of them says `continue`, or an application may.
+    pub continues: bool,
 }
 
 /// The priority in table 0 at which rules begin. Flows above it decide before the rules.
@@ -92,6 +92,11 @@ impl Setup {
     /// Returns whether a switch's pipeline has rules, although this cluster has never had a list for it.
     pub fn finds_foreign_rules(&self, dpid: Dpid, installed: &tables::Pipeline) -> bool {
         installed.has_rules() && self.policy.list_of(dpid).is_none()
+    }
+
+    /// Returns whether a flow says `continue`, and the switch lacks what that needs.
+    pub fn cannot_continue(&self, flow: &FlowMod) -> bool {
+        !(self.has_pipeline && self.flows.continues) && continues(flow)
     }
 
     /// Returns whether the switch forwards and floods by itself.

@@ -132,7 +132,12 @@ impl Reason {
         written: &str,
         known: impl IntoIterator<Item = &'static str>,
     ) -> Self {
-        let name = written.to_ascii_lowercase();
+        // Ryu and the specification have other names for these fields.
+        let name = written
+            .to_ascii_lowercase()
+            .replace("ipv4_", "ip_")
+            .replace("icmpv4_", "icmp_")
+            .replace("ipv6_nd_", "nd_");
         let letters = letters_of(&name);
         let likely = |known: &'static str| {
             let bound = 1 + name.len().min(known.len()) / 4;
@@ -193,7 +198,7 @@ mod tests {
 
     #[test]
     fn a_typo_is_answered_with_the_nearest_name() {
-        let known = ["tcp_src", "tcp_dst", "udp_dst"];
+        let known = ["tcp_src", "tcp_dst", "udp_dst", "ipv6_src", "ip_src"];
         let nearest = |name| match Reason::unknown("field", name, known) {
             Reason::Unknown { nearest, .. } => nearest,
             _ => None,
@@ -201,6 +206,7 @@ mod tests {
         assert_eq!(nearest("tcp_dts"), Some("tcp_dst"));
         assert_eq!(nearest("TCP_DST"), Some("tcp_dst"));
         assert_eq!(nearest("tcpsrc"), Some("tcp_src"));
+        assert_eq!(nearest("ipv4_src"), Some("ip_src"));
         assert_eq!(nearest("colour"), None);
     }
 

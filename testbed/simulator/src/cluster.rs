@@ -83,7 +83,11 @@ impl Cluster {
 
     pub(crate) fn config(&self, machine: MachineId) -> Config {
         let seeds = (1..=self.seeds).map(|it| MachineId(it).port(PEER_PORT).to_string());
-        let (seeds, ip, settings) = (Vec::from_iter(seeds), machine.ip(), &self.settings);
+        let (seeds, ip, settings) = (
+            Vec::from_iter(seeds),
+            machine.ip(),
+            self.settings.replace("$IP", &machine.ip().to_string()),
+        );
         let founders = if self.may_found.get() { self.seeds } else { 0 };
         let text = format!(
             "node = {{ name = '{machine}', data_dir = '{machine}' }}
@@ -106,6 +110,9 @@ impl Cluster {
             let [log, sessions, doors] = [(); 3].map(|()| Handle::current());
             let api = Witness::new(Arc::clone(&cluster.applied));
             let threads = Threads { log, sessions, doors };
+            if let Some(address) = config.guest.address {
+                tokio::spawn(crate::guests::run(address));
+            }
             let end = node::run(config, None, None, &threads, Arc::new(api)).await;
             say(format_args!("the process ends: {end:?}"));
             engine::with(move |engine| cluster.exited(engine, machine, end)).await;

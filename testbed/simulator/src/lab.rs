@@ -35,7 +35,7 @@ pub(crate) struct Setup {
     pub(crate) nodes: u8,
     pub(crate) seeds: u8,
     pub(crate) switches: u64,
-    /// Further keys of each node's configuration.
+    /// Further keys of each node's configuration, in which `$IP` is its address.
     pub(crate) settings: String,
     /// It is applied before any switch connects. No service can be turned on while a switch lacks the pipeline.
     pub(crate) file: Option<String>,

@@ -11,6 +11,7 @@ mod case;
 mod checks;
 mod cluster;
 mod engine;
+mod guests;
 mod journal;
 mod lab;
 mod plan;

@@ -31,6 +31,8 @@ pub(crate) enum Script {
     ResetMove,
     /// A drain among 300 switches shares entries of the log, and loses nothing
     LargeDrain,
+    /// One guest answers each packet-in once in 100 moves with resets, and a standby succeeds it
+    OneGuest,
 }
 
 type Verdict<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
@@ -56,6 +58,7 @@ impl Script {
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
             Self::ResetMove => reset_move(&*start(1, "").await?).await,
+            Self::OneGuest => one_guest(&*start(2, ONE_GUEST).await?, random).await,
             Self::LargeDrain => large_drain(&*start(300, "").await?).await,
         }
     }
@@ -202,6 +205,67 @@ async fn large_drain(lab: &Lab) -> Verdict {
     answered_once(&lab.switches).await
 }
 
+async fn one_guest(lab: &Lab, mut random: Seeded) -> Verdict {
+    let (switch, first) = (&lab.switches[0], deciding(lab).await?);
+    lab.switches.iter().for_each(|it| it.set_rate(100));
+    let (mut moves, mut resets) = (0, 0);
+    while moves < 100 {
+        let target = others(lab, master(switch)?)[random.below(2)];
+        let protocol = ["erc", "elasticon", "direct"][random.below(3)].to_owned();
+        let moved = migrate(
+            lab,
+            target,
+            MigrateRequest { candidates: vec![node(lab, target).await?], protocol, ..erc() },
+        )
+        .await?;
+        // A reset can cost a later move its invitation.
+        if moved.state == "done" {
+            moves += 1;
+        } else {
+            resets -= 1;
+        }
+        ensure(resets >= 0, moved)?;
+        if random.one_in(20) {
+            resets += 1;
+            engine::with(move |engine| engine.network.reset(target, PEER_PORT)).await;
+            lab.whole().await?;
+        }
+        switch.answers(2).await?;
+    }
+    answered_once(&lab.switches).await?;
+    assert_eq!(deciding(lab).await?, first);
+
+    // The first victim owns the switch, and the second has the deciding guest.
+    let [owner, spared] = others(lab, first)[..] else { unreachable!("there are three nodes") };
+    for (victim, keeper) in [(owner, owner), (first, spared)] {
+        if master(switch)? != keeper {
+            place(lab, keeper).await?;
+        }
+        lab.switches.iter().for_each(|it| it.set_rate(100));
+        switch.answers(random.between(10, 50)).await?;
+        lab.cluster.kill(victim, random.one_in(2)).await;
+        switch.answers(200).await?;
+        lab.cluster.start(victim).await;
+        assert_eq!(deciding(lab).await? == first, victim != first);
+        lab.switches.iter().for_each(|it| it.set_rate(0));
+        switch.settle(LONG).await?;
+        // Each switch has at most one packet-in with the guest, or one answer with the owner.
+        let report = VirtualSwitch::verdict(&lab.switches);
+        ensure(report.lost <= 2 * u64::from(victim == first) && report.twice <= 2, report)?;
+    }
+    Ok(())
+}
+
+/// Returns the machine whose guest decides.
+async fn deciding(lab: &Lab) -> Verdict<MachineId> {
+    let named = async || {
+        let status = lab.whole().await?;
+        let guest = status.guests.iter().find(|it| it.decides == Some(true)).ok_or("none")?;
+        Ok(MachineId::at(guest.address.parse().map_err(|_| "no address")?))
+    };
+    Ok(wait("a deciding guest", named).await?)
+}
+
 fn master(switch: &VirtualSwitch) -> Result<MachineId, Stuck> {
     Ok(MachineId(switch.master().ok_or("the switch has no master")? as u8))
 }
@@ -292,3 +356,4 @@ async fn adds_up(lab: &Lab, flooder: &VirtualSwitch) -> Result<(), Stuck> {
 
 const BOUNDED: &str = "admission = { switch_rate = 400, switch_burst = 50, waiting_packets = 100 }";
 const FLOOD_RATE: u64 = 4_000;
+const ONE_GUEST: &str = "guest = { address = '$IP:6633', plain = true, mode = 'one' }";

@@ -152,3 +152,9 @@ fn a_reset_between_the_parties_hardly_delays_a_move() {
 fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
     assert!(simulator("script large-drain").starts_with("passed"));
 }
+
+#[test]
+#[ignore = "test-all: slow"]
+fn one_guest_decides_through_moves_and_failures() {
+    assert!(simulator("script one-guest").starts_with("passed"));
+}

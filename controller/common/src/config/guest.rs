@@ -19,6 +19,12 @@ pub struct Guest {
     pub gets_copies: bool,
     /// Whether it also gets those of switches of which this node is no standby.
     pub hears_all: bool,
+    /// Whether one guest decides for all switches.
+    pub is_one: bool,
+    /// Where it serves its REST interface.
+    pub rest_address: Option<SocketAddr>,
+    /// Where the node takes REST calls for the deciding guest.
+    pub rest_listen: Option<SocketAddr>,
 }
 
 /// `[guest]`
@@ -36,6 +42,14 @@ pub struct GuestSection {
     pub plain: bool,
     /// Which packet-ins it gets: `all`, or those of which this node is the `owner`, or at least a `standby`.
     pub packet_ins: String,
+    /// Whether `each` guest decides for its node's switches, or `one` for all.
+    pub mode: String,
+    /// Where it serves its REST interface, `IP:PORT`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rest_address: Option<String>,
+    /// Where the node takes REST calls for the deciding guest, `IP:PORT`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rest_listen: Option<String>,
 }
 
 impl Default for GuestSection {
@@ -46,6 +60,9 @@ impl Default for GuestSection {
             warm_up_ms: 1_000,
             plain: false,
             packet_ins: "all".to_owned(),
+            mode: "each".to_owned(),
+            rest_address: None,
+            rest_listen: None,
         }
     }
 }
@@ -72,34 +89,102 @@ impl Guest {
                 ));
             }
         };
-        let guest = Self { address: None, patience, plain: section.plain, gets_copies, hears_all };
+        let is_one = match section.mode.to_ascii_lowercase().as_str() {
+            "each" => false,
+            "one" if hears_all => true,
+            "one" => {
+                return Err(ConfigError::new(
+                    "guest.packet_ins",
+                    "must be \"all\" with guest.mode = \"one\", because any guest may have to decide",
+                ));
+            }
+            other => {
+                return Err(ConfigError::new(
+                    "guest.mode",
+                    format!("expected \"one\" or \"each\", not {other:?}"),
+                ));
+            }
+        };
+        let (rest_address, rest_listen) = section.rest(is_one, listen)?;
+        let guest = Self {
+            address: None,
+            patience,
+            plain: section.plain,
+            gets_copies,
+            hears_all,
+            is_one,
+            rest_address,
+            rest_listen,
+        };
         let Some(address) = &section.address else { return Ok(guest) };
         guest.at(address, listen).map_err(|problem| ConfigError::new("guest.address", problem))
     }
 
     /// Returns the same guest at another address, or what is wrong with that address.
     pub fn at(self, text: &str, listen: &Listen) -> Result<Self, String> {
-        let is_specific = |it: &SocketAddr| it.port() != 0 && !it.ip().is_unspecified();
-        let Some(address) = text.parse().ok().filter(is_specific) else {
-            return Err(format!("expected IP:PORT, like 127.0.0.1:6633, not {text:?}"));
-        };
-        let is_local = address.ip().is_loopback();
-        let collides = |own: SocketAddr| {
-            own == address
-                || (is_local && own.ip().is_unspecified() && own.port() == address.port())
-        };
-        if let Some((port, _)) = listen.all().into_iter().find(|(_, own)| collides(*own)) {
-            return Err(format!(
-                "{address} is this node's own listen.{port}; let the guest listen on another port"
-            ));
-        }
-        if !is_local && !self.plain {
-            return Err(format!(
-                "{address} would be reached in plain text over the network; use a loopback address, or ask for it: guest.plain = true"
-            ));
-        }
+        let address = read_address(text, listen, self.plain, false)?;
         Ok(Self { address: Some(address), ..self })
     }
+}
+
+impl GuestSection {
+    /// Returns the address of the guest's REST interface, and that of the node's.
+    fn rest(
+        &self,
+        is_one: bool,
+        listen: &Listen,
+    ) -> Result<(Option<SocketAddr>, Option<SocketAddr>), ConfigError> {
+        let read = |key, text: &Option<String>, is_listener| {
+            let read = |text| match is_one {
+                true => read_address(text, listen, self.plain, is_listener),
+                false => Err("needs guest.mode = \"one\"".to_owned()),
+            };
+            text.as_deref().map(read).transpose().map_err(|problem| ConfigError::new(key, problem))
+        };
+        match (
+            read("guest.rest_address", &self.rest_address, false)?,
+            read("guest.rest_listen", &self.rest_listen, true)?,
+        ) {
+            (None, Some(_)) => Err(ConfigError::new(
+                "guest.rest_listen",
+                "needs guest.rest_address, where the guest itself serves REST",
+            )),
+            (Some(guest), Some(own)) if collides(own, guest) => Err(ConfigError::new(
+                "guest.rest_listen",
+                "is the guest's own guest.rest_address; choose another port",
+            )),
+            both => Ok(both),
+        }
+    }
+}
+
+fn read_address(
+    text: &str,
+    listen: &Listen,
+    plain: bool,
+    is_listener: bool,
+) -> Result<SocketAddr, String> {
+    let is_usable = |it: &SocketAddr| it.port() != 0 && (is_listener || !it.ip().is_unspecified());
+    let Some(address) = text.parse().ok().filter(is_usable) else {
+        return Err(format!("expected IP:PORT, like 127.0.0.1:6633, not {text:?}"));
+    };
+    if let Some((port, _)) = listen.all().into_iter().find(|(_, own)| collides(*own, address)) {
+        let next = if is_listener { "choose" } else { "let the guest listen on" };
+        return Err(format!("{address} is this node's own listen.{port}; {next} another port"));
+    }
+    if !address.ip().is_loopback() && !plain {
+        return Err(format!(
+            "{address} would be reached in plain text over the network; use a loopback address, or ask for it: guest.plain = true"
+        ));
+    }
+    Ok(address)
+}
+
+fn collides(listener: SocketAddr, address: SocketAddr) -> bool {
+    listener == address
+        || (address.ip().is_loopback()
+            && listener.ip().is_unspecified()
+            && listener.port() == address.port())
 }
 
 #[cfg(test)]
@@ -123,6 +208,11 @@ mod tests {
             ("address = '127.0.0.1:6653'", "own listen.openflow"),
             ("address = '192.0.2.1:6633'", "guest.plain = true"),
             ("timeout_ms = 10", "at least 200"),
+            ("mode = 'all'", "\"each\""),
+            ("mode = 'One'\npacket_ins = 'owner'", "\"all\""),
+            ("rest_address = '127.0.0.1:8081'", "guest.mode"),
+            ("mode = 'one'\nrest_listen = '127.0.0.1:8080'", "guest.rest_address"),
+            ("mode = 'one'\nrest_listen = '0.0.0.0:8080'", "guest.plain"),
             ("packet_ins = 'mine'", "\"owner\""),
         ] {
             let error = read(section).unwrap_err();

@@ -66,6 +66,8 @@ pub struct Slot {
     pub link: Mutex<Link>,
     /// Messages from it.
     pub heard: AtomicU64,
+    /// Whether its last message has said that a debugger holds it.
+    pub is_stopped: AtomicBool,
     pub(crate) events: AtomicU64,
     pub(crate) busy_us: AtomicU64,
     pub errors: AtomicU64,
@@ -172,6 +174,7 @@ impl Apps {
                 connections: 0,
             }),
             heard: AtomicU64::new(0),
+            is_stopped: AtomicBool::new(false),
             events: AtomicU64::new(0),
             busy_us: AtomicU64::new(0),
             errors: AtomicU64::new(0),
@@ -395,6 +398,11 @@ impl Registry {
 }
 
 impl Attachment {
+    /// Takes in whether a debugger holds the application.
+    pub fn set_stopped(&self, is_stopped: bool) {
+        self.registry.apps.slots[self.place].is_stopped.store(is_stopped, Ordering::Relaxed);
+    }
+
     /// Takes in the answer to one batch, which took the application so long.
     pub fn answer(&self, replies: impl IntoIterator<Item = (Dpid, Reply)>, busy: Duration) {
         let (slot, mut by_switch) =

@@ -3,10 +3,12 @@
 use super::{Registry, SharedState};
 use crate::clock::millis;
 use baton_proto::admin::Guest;
-use guest::{Count, Disagreement, State};
+use guest::{Count, Disagreement, Sightings, State};
 use migration::NodeId;
 use openflow::{Dpid, Role};
+use parking_lot::Mutex;
 use std::net::SocketAddr;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 /// What an operator can see of the guest at one switch.
@@ -22,6 +24,19 @@ pub struct GuestView {
     pub disagreement: Disagreement,
     /// Messages since the session with the switch began, in the order of [`Count::ALL`].
     pub counts: [u64; Count::ALL.len()],
+    /// The node's uptime when the last connection to the guest began.
+    pub connected_at: Duration,
+    /// Whether it decides for all switches, if one guest does.
+    pub decides: Option<bool>,
+}
+
+/// What the sessions and the tasks of a node know together about its guest.
+#[derive(Debug, Default)]
+pub struct SharedGuest {
+    /// The packets that it has heard and sent.
+    pub sightings: Mutex<Sightings>,
+    /// Whether it is repeating a REST call.
+    pub is_repeating: AtomicBool,
 }
 
 impl Registry {
@@ -41,6 +56,16 @@ impl Registry {
     #[doc(hidden)]
     pub fn guests(&self) -> Vec<GuestView> {
         self.sessions.lock().values().filter_map(|session| session.shared.guest()).collect()
+    }
+
+    /// Returns the uptime at which each open connection to the guest began.
+    #[doc(hidden)]
+    pub fn guest_connections(&self) -> Vec<Duration> {
+        self.guests()
+            .iter()
+            .filter(|it| it.state != State::Down)
+            .map(|it| it.connected_at)
+            .collect()
     }
 
     /// Returns whether the log should hear at once that the guest or an application has failed at a switch. An `EQUAL` node waits
@@ -96,6 +121,7 @@ pub(super) fn sum(node: NodeId, address: SocketAddr, views: &[GuestView]) -> Gue
         replayed: total(Count::Replayed),
         forwarded: total(Count::Forwarded),
         dropped: total(Count::Dropped),
+        decides: views.iter().find_map(|view| view.decides),
         disagreements: views.iter().map(|view| view.disagreement.objects).sum(),
         disagreement: differing.map(|it| it.example.clone()).unwrap_or_default(),
     }

@@ -78,6 +78,8 @@ pub struct Registry {
     pub digests: digests::Digests,
     /// Users' applications.
     pub apps: Apps,
+    #[doc(hidden)]
+    pub shared_guest: guest::SharedGuest,
     /// Where the node's guest listens.
     guest: Option<SocketAddr>,
 }

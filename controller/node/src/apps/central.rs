@@ -258,6 +258,10 @@ impl Term<'_> {
         let Host { log, peers, .. } = self.host;
         match outgoing {
             Outgoing::Work(input) => self.link.send(vec![input]),
+            Outgoing::Proposal(proposal) => {
+                let peers = Arc::clone(peers);
+                log.propose_for_app(proposal, move |answer| peers.send(answer.from, answer));
+            }
             Outgoing::Errand(dpid, errand, age_ms) => {
                 match log.consensus.read(|state| errand.route(dpid, age_ms, state)) {
                     Ok((node, errand)) => peers.send(
@@ -403,7 +407,8 @@ impl Term<'_> {
             ));
         }
         limits::check(reply, &self.state).map_err(|error| error.to_string())?;
-        let effects = Effects::of(
+        let effects = Effects::at_level(
+            self.host.log.consensus.read(|state| state.level()),
             &self.host.slot().name,
             CLUSTER,
             std::mem::take(&mut reply.commands),

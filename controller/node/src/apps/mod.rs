@@ -2,6 +2,7 @@
 
 mod capacity;
 pub(crate) mod central;
+pub(crate) mod leftovers;
 mod output;
 mod program;
 mod reload;

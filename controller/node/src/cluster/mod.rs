@@ -2,6 +2,7 @@
 
 pub(crate) mod address_change;
 pub(crate) mod bootstrap;
+pub(crate) mod guest_calls;
 mod hosts;
 pub mod joining;
 pub(crate) mod left_behind;

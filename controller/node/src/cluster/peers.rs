@@ -3,6 +3,7 @@
 //! Messages to an unreachable node are dropped and counted: hand-overs have timeouts, and queued messages would be stale. A node
 //! that reconnects receives all hosts again.
 
+use super::guest_calls::GuestCalls;
 use crate::audit::{Audit, Principal};
 use crate::cluster::address_change;
 use crate::cluster::bootstrap;
@@ -25,9 +26,10 @@ use baton_proto::connector;
 use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::peer_server::{Peer, PeerServer};
 use baton_proto::peer::{
-    Ack, AppCall, AppResponse, DeclaredStates, DiscoveryKey, Envelope, FlowRemoval, GuestReply,
-    GuestRequest, JoinReply, JoinRequest, Loads, LoadsRequest, OvsdbReply, OvsdbRequest,
-    SessionRequest, StandingReply, StandingRequest, SwitchAnswer, SwitchQuestion,
+    Ack, AppCall, AppResponse, DeclaredStates, DiscoveryKey, Envelope, FlowRemoval, GuestCall,
+    GuestReply, GuestRequest, GuestResponse, JoinReply, JoinRequest, Loads, LoadsRequest,
+    OvsdbReply, OvsdbRequest, SessionRequest, StandingReply, StandingRequest, SwitchAnswer,
+    SwitchQuestion,
 };
 use baton_proto::peer::{Busy, Digests, DigestsRequest};
 use baton_sessions::keys::{ANNOUNCE_INTERVAL, Discovery};
@@ -63,6 +65,8 @@ pub(crate) struct Peers {
     pub(crate) refusals: Refusals,
     /// Why this node founds no cluster.
     pub(crate) objection: OnceLock<String>,
+    /// The calls to its guest, and the runtime for them.
+    pub(crate) guest_calls: OnceLock<(Arc<GuestCalls>, Handle)>,
     /// Runs the streams, apart from the switch sessions.
     runtime: Handle,
     itself: Weak<Self>,
@@ -122,6 +126,7 @@ impl Peers {
             releases: Releases::default(),
             refusals: Refusals::default(),
             objection: OnceLock::new(),
+            guest_calls: OnceLock::new(),
             runtime: Handle::current(),
             itself: Weak::clone(itself),
         })
@@ -587,6 +592,20 @@ impl Peer for Inbound {
 
     async fn show_guest(&self, _: Request<GuestRequest>) -> Result<Response<GuestReply>, Status> {
         Ok(Response::new(GuestReply { guest: self.0.registry.own_guest(self.0.me) }))
+    }
+
+    async fn call_guest(
+        &self,
+        request: Request<GuestCall>,
+    ) -> Result<Response<GuestResponse>, Status> {
+        let (calls, runtime) = self
+            .0
+            .guest_calls
+            .get()
+            .ok_or_else(|| Status::failed_precondition("the deciding node has no guest"))?;
+        // A call that the guest has carried out is kept, even if its client has gone.
+        let called = runtime.spawn(Arc::clone(calls).call(request.into_inner())).await;
+        called.map_err(|error| Status::internal(error.to_string()))?.map(Response::new)
     }
 
     async fn show_ovsdb(&self, _: Request<OvsdbRequest>) -> Result<Response<OvsdbReply>, Status> {

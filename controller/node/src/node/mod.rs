@@ -18,6 +18,7 @@ use crate::clock::Clock;
 use crate::cluster::address_change;
 use crate::cluster::bootstrap;
 use crate::cluster::feed::{self, Feed};
+use crate::cluster::guest_calls::GuestCalls;
 use crate::cluster::joining::{self, Join};
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
@@ -364,6 +365,24 @@ async fn serve(
     tasks.spawn("admission", admission::run(regulator, threads.sessions.clone()));
     tasks.spawn("alarms", alarms::run(log.clone(), alarms.clone()));
     if let Some(address) = config.guest.address {
+        let calls = Arc::new(GuestCalls::new(
+            log.clone(),
+            Arc::clone(&registry),
+            config.guest.rest_address,
+        ));
+        peers.guest_calls.get_or_init(|| (Arc::clone(&calls), Handle::current()));
+        if config.guest.rest_address.is_some() {
+            tasks.spawn("calls of the guest", Arc::clone(&calls).run());
+        }
+        tasks.spawn(
+            "deciding guest",
+            crate::tasks::decider::run(
+                log.clone(),
+                Arc::clone(&registry),
+                calls,
+                config.guest.is_one,
+            ),
+        );
         let registry = Arc::clone(&registry);
         tasks.spawn(
             "guest alarm",
@@ -380,6 +399,10 @@ async fn serve(
             metrics: metrics.clone(),
             alarms: alarms.clone(),
         }),
+    );
+    tasks.spawn(
+        "removed applications",
+        crate::apps::leftovers::run(member.clone(), Arc::clone(&registry)),
     );
     crate::apps::central::start(&log, &registry, &peers);
     crate::apps::services::start(&member, &registry, &config.flow_tables);

@@ -17,6 +17,7 @@
 //! | `leader_clock` | measures how far this node's clock is from the leader's |
 //! | `load` | measures how busy this node is with packet-ins |
 
+pub(crate) mod decider;
 pub(crate) mod drain;
 pub mod expiry;
 pub(crate) mod failures;

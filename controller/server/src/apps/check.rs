@@ -33,7 +33,14 @@ pub fn check_reply(event: &[u8], reply: &[u8]) -> Result<(), String> {
             }
         }
     }
-    Effects::of("", Dpid(event.dpid), reply.commands, None).map(drop)
+    Effects::at_level(
+        migration::ownership::Level::NEWEST,
+        "",
+        Dpid(event.dpid),
+        reply.commands,
+        None,
+    )
+    .map(drop)
 }
 
 impl Ports for KitPorts {

@@ -128,6 +128,10 @@ fn command(kind: Option<command::Kind>, ports: &dyn Ports) -> Result<Command, St
         },
         Kind::Group(text) => Command::read_group(&text, ports)?,
         Kind::Meter(text) => Command::read_meter(&text)?,
+        Kind::Port(proto::ChangePort { number, action }) => {
+            Command::read_port(openflow::PortNo(number), &action)?
+        }
+        Kind::MoveTo(to) => Command::Move { to },
         Kind::Timer(proto::Timer { name, after_ms, repeats }) => {
             Command::Timer { name, after_ms, repeats }
         }

@@ -89,7 +89,10 @@ impl Applications for Service {
             }
         };
         let read = async move {
-            while let Ok(Some(FromApp { replies, busy_us, .. })) = messages.message().await {
+            while let Ok(Some(FromApp { replies, busy_us, is_stopped, .. })) =
+                messages.message().await
+            {
+                attachment.set_stopped(is_stopped);
                 let mut ports = None;
                 let replies = replies.into_iter().map(|reply| {
                     let dpid = Dpid(reply.dpid);

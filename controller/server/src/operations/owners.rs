@@ -60,8 +60,9 @@ impl Operations {
 
 impl Owners {
     fn of<'a>(applications: impl Iterator<Item = &'a str>) -> Self {
-        let applications =
-            applications.map(|name| (cookie::of_app(name), name.to_owned())).collect();
+        let applications = applications
+            .map(|name| (cookie::of_app(name) | cookie::MAX_GIVEN, name.to_owned()))
+            .collect();
         Self { applications, undeclared: BTreeSet::new() }
     }
 
@@ -80,6 +81,6 @@ impl Owners {
 
     /// Returns the name of the application in the chain that has added a flow.
     pub(super) fn application(&self, flow: &FlowStats) -> Option<&str> {
-        self.applications.get(&flow.cookie).map(String::as_str)
+        self.applications.get(&(flow.cookie | cookie::MAX_GIVEN)).map(String::as_str)
     }
 }

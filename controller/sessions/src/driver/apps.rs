@@ -101,6 +101,9 @@ impl Driver<'_> {
         let ticks = apps
             .awaited
             .filter(|(before, _)| Some(*before) == seat.awaited_reply())
+            .filter(|((app, _), _)| {
+                !node.registry.apps.slots[*app].is_stopped.load(Ordering::Relaxed)
+            })
             .map_or(0, |(_, ticks)| ticks + 1);
         apps.awaited = seat.awaited_reply().map(|question| (question, ticks));
         if let Some(((app, number), _)) =

@@ -3,13 +3,13 @@
 use baton_common::log_target;
 use bytes::{Bytes, BytesMut};
 use openflow::{Frame, Refusal, framing};
+use platform::net::TcpStream;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 /// A connection with its buffers.
@@ -122,7 +122,9 @@ impl Link {
 async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
     // TCP connects a socket to itself if nobody listens and the kernel happens to choose the same port.
-    if stream.local_addr()? == address {
+    if let TcpStream::Real(real) = &stream
+        && real.local_addr()? == address
+    {
         return Err(io::ErrorKind::ConnectionRefused.into());
     }
     stream.set_nodelay(true)?;

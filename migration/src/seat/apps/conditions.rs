@@ -218,7 +218,14 @@ impl Apps {
             if matches!(self.chain.presence(app), Presence::Up { .. }) {
                 desk.marks[0].guards = desk.options.guards;
             }
-            if desk.marks[0] != desk.marks[1] {
+            // The record shows later which flows are those of an application that was removed.
+            let has_flows = desk
+                .agenda
+                .as_ref()
+                .is_some_and(|it| it.mark(super::replies::PRIORITIES).is_some());
+            let lacks_record =
+                || cx.out.read(|state| state.app_record(cx.view.dpid, &self.names[app]).is_none());
+            if desk.marks[0] != desk.marks[1] || has_flows && lacks_record() {
                 cx.out.propose(Op::MarkApp(cx.view.dpid, self.names[app].clone(), desk.marks[0]));
             }
         }

@@ -201,6 +201,9 @@ impl Apps {
             Message::FlowMod(flow) => (self.owner_of(flow.cookie), ofctl::flow(flow).to_string()),
             Message::GroupMod(group) => (self.last_numbered, ofctl::group(group).to_string()),
             Message::MeterMod(meter) => (self.last_numbered, ofctl::meter(meter).to_string()),
+            Message::PortMod(port) => {
+                (self.last_numbered, format!("a change of port {}", port.port_no))
+            }
             _ => return,
         };
         let Some(app) = app else { return };
@@ -260,6 +263,7 @@ impl Apps {
             for outgoing in agenda.outgoing(unix_ms) {
                 match outgoing {
                     Outgoing::Work(input) => cx.out.ask_app(app, input),
+                    Outgoing::Proposal(proposal) => cx.out.propose_for_app(proposal),
                     Outgoing::Errand(to, errand, age_ms) => {
                         match cx.out.read(|state| errand.route(to, age_ms, state)) {
                             Ok((node, errand)) => {

@@ -3,7 +3,7 @@
 use super::Apps;
 use super::replies::Occasion;
 use crate::apps::AppNote;
-use crate::apps::errand::{Done, Errand, Task};
+use crate::apps::errand::{Done, Errand, Proposal, Task};
 use crate::seat::cx::Cx;
 use crate::seat::{Body, HandOver, Io};
 use crate::{MigrationId, NodeId};
@@ -38,6 +38,19 @@ pub(super) fn tell(out: &mut impl Io, node: NodeId, dpid: Dpid, note: AppNote) {
     );
 }
 
+impl Proposal {
+    /// Returns the message that tells its agenda at the node `me` of the outcome.
+    pub fn answer(self, me: NodeId, result: Result<(), String>) -> HandOver {
+        let done = Done { app: self.app, id: self.id, result: result.map(|()| String::new()) };
+        HandOver {
+            dpid: self.from,
+            migration: MigrationId::default(),
+            from: me,
+            body: Body::App(AppNote::Done(done)),
+        }
+    }
+}
+
 impl Apps {
     /// Sends the commands of an errand, unless that has been done; returns the request whose reply ends it.
     pub(crate) fn run_errand(
@@ -57,7 +70,7 @@ impl Apps {
         };
         let messages = Frames::of(bytes.into())
             .map(|frame| frame.map(|it| it.message).map_err(|why| why.to_string()));
-        let messages: Vec<Message> = messages.collect::<Result<_, _>>()?;
+        let mut messages: Vec<Message> = messages.collect::<Result<_, _>>()?;
         messages.iter().try_for_each(|message| occasion.check(message, cx.exit.version))?;
         let mark = errand.from.to_string();
         if let Some(agenda) = self.desks[app].agenda.as_mut().filter(|_| !messages.is_empty())
@@ -65,6 +78,7 @@ impl Apps {
         {
             agenda.set_mark(&mark, (errand.id, 0));
             self.save(app);
+            self.complete(cx, app, &mut messages);
             self.send(cx, app, messages, occasion);
         }
         Ok(Message::BarrierRequest)
@@ -138,7 +152,9 @@ impl Apps {
             }
             Message::Error(error) => Err(format!("it refused the request: {}", error.code)),
             Message::MultipartReply(reply) => {
-                Question::rows(&reply.body).iter().for_each(|row| open.rows.extend([",", row]));
+                Question::rows_for(&open.app, &reply.body)
+                    .iter()
+                    .for_each(|row| open.rows.extend([",", row]));
                 let most =
                     if open.by.1 == cx.view.dpid { limits::MAX_STATE } else { limits::MAX_JSON };
                 if open.rows.len() > most {

@@ -47,7 +47,7 @@ pub(super) struct Apps {
     errands: Vec<errands::Open>,
     /// When the timer of the agendas runs out.
     wakes_at_ms: Option<u64>,
-    /// The application that has last sent a group or a meter. Those have no cookie.
+    /// The application that has last sent a group, a meter or a port. Those have no cookie.
     last_numbered: Option<usize>,
     /// Entries of the backlog that have been handled.
     turns: u64,
@@ -194,7 +194,7 @@ impl Apps {
 
     /// Returns the place of the application whose flows have this cookie.
     fn owner_of(&self, flow: u64) -> Option<usize> {
-        self.names.iter().position(|name| cookie::of_app(name) == flow)
+        self.names.iter().position(|name| cookie::given_by(name, flow).is_some())
     }
 
     pub(super) fn tick(&mut self, cx: &mut Cx<'_, impl Io>) {
@@ -259,6 +259,12 @@ impl Apps {
             if let Some((packet, in_port, metadata)) = for_apps(packet) {
                 let (route, data) = (route(packet), packet.data.clone());
                 let (table, cookie, tag) = (packet.table_id.0, packet.cookie, tag_of(&data));
+                let cookie = self
+                    .names
+                    .iter()
+                    .find_map(|name| cookie::given_by(name, cookie))
+                    .filter(|given| *given > 0)
+                    .unwrap_or(cookie);
                 let vlan = vlans.enter(in_port, tag).or(tag).unwrap_or(0);
                 self.chain.push(
                     Event::Packet(OwnedPacket {

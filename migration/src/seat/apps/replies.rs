@@ -3,6 +3,7 @@
 use super::{Apps, LOG_WRITES};
 use crate::apps::chain::{Job, Presence};
 use crate::apps::effects::{Arrival, Effects};
+use crate::apps::priorities::Priorities;
 use crate::ownership::{Level, Op};
 use crate::seat::cx::Cx;
 use crate::seat::{Io, Right, SeatEvent};
@@ -11,6 +12,9 @@ use baton_app::{State, Verdict, limits};
 use network::declared::{self, Kind, Reconciler};
 use network::rules::ParsedList;
 use openflow::{Action, FlowModCommand, Instruction, Message, PacketIn, PortNo, Version, ofctl};
+
+/// The mark of an agenda that holds its [`Priorities`], once the application has written flows.
+pub(super) const PRIORITIES: &str = "priorities";
 
 /// What the replies to one event are checked against, and sent with.
 #[derive(Clone, Copy)]
@@ -45,7 +49,8 @@ impl Apps {
             verdict = reply.verdict;
             let Presence::Up { manifest, .. } = self.chain.presence(app) else { continue };
             match self.prepare(cx, app, &mut reply, &job.event, occasion) {
-                Ok(effects) => {
+                Ok(mut effects) => {
+                    self.complete(cx, app, &mut effects.messages);
                     let desk = &mut self.desks[app];
                     if !desk.marks[0].has_state
                         && reply.changes.iter().any(|it| !desk.options.is_durable(&it.key))
@@ -97,8 +102,13 @@ impl Apps {
         let (ports, vlans) = (&cx.view.ports, &*occasion.tables.target().vlans);
         let packet = occasion.packet.filter(|_| matches!(event, Event::Packet(_)));
         let arrival = packet.map(|packet| Arrival { packet, ports, vlans });
-        let effects =
-            Effects::of(name, cx.view.dpid, std::mem::take(&mut reply.commands), arrival)?;
+        let effects = Effects::at_level(
+            level,
+            name,
+            cx.view.dpid,
+            std::mem::take(&mut reply.commands),
+            arrival,
+        )?;
         effects.messages.iter().try_for_each(|message| occasion.check(message, cx.exit.version))?;
         if !effects.additions.is_empty() && level < Level::FOURTH {
             return Err(
@@ -108,6 +118,7 @@ impl Apps {
         }
         effects.additions.check_room(self.replica.state(&self.desks[app].key).unwrap_or(&empty))?;
         let writes = effects.declarations.len()
+            + effects.proposals
             + if level < Level::FOURTH { effects.writes.len() } else { 0 };
         if writes > 0 && level < Level::THIRD {
             return Err("the cluster's state needs cluster level 3: finish the upgrade".to_owned());
@@ -130,8 +141,15 @@ impl Apps {
         unix_ms: u64,
         occasion: Occasion<'_>,
     ) {
-        let Effects { messages, additions, writes, declarations: mut ops, ticks_soon, .. } =
-            effects;
+        let Effects {
+            messages,
+            additions,
+            writes,
+            declarations: mut ops,
+            proposals,
+            ticks_soon,
+            ..
+        } = effects;
         self.send(cx, app, messages, occasion);
         if let Some(agenda) = self.desks[app].agenda.as_mut().filter(|_| !additions.is_empty()) {
             agenda.add(additions, unix_ms);
@@ -141,11 +159,54 @@ impl Apps {
             let reason = || format!("application {}", self.names[app]);
             ops.extend(writes.into_iter().map(|write| Op::SetApp { write, reason: reason() }));
         }
-        if !ops.is_empty() {
-            self.log_writes.take(ops.len(), cx.out.now());
+        if ops.len() + proposals > 0 {
+            self.log_writes.take(ops.len() + proposals, cx.out.now());
             ops.into_iter().for_each(|op| cx.out.propose(op));
         }
         self.hurried.extend(ticks_soon.then_some(app));
+    }
+
+    /// Fills in what only the switch's owner knows: the priorities of flows, and the addresses of ports.
+    pub(super) fn complete(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        app: usize,
+        messages: &mut [Message],
+    ) {
+        let mut flows = Vec::new();
+        for message in messages {
+            match message {
+                Message::FlowMod(flow) => flows.push(flow),
+                Message::PortMod(port) => {
+                    port.hw_addr = cx
+                        .view
+                        .ports
+                        .get(port.port_no)
+                        .map(|it| it.port.hw_addr)
+                        .unwrap_or_default()
+                }
+                _ => {}
+            }
+        }
+        if flows.is_empty() {
+            return;
+        }
+        let agenda = self.desks[app].agenda.as_mut().filter(|_| cx.view.log.level >= Level::FIFTH);
+        let before = agenda.as_ref().and_then(|it| it.mark(PRIORITIES));
+        let mut priorities =
+            before.map(|(raised, plain)| Priorities { raised, plain }).unwrap_or_default();
+        if let Some(low) = priorities.place(&mut flows) {
+            let why = format!(
+                "priority {low} is raised above Baton's table-miss flow, and ties with priority {}; use priorities from 1 on",
+                low + 1
+            );
+            cx.out.report(SeatEvent::AppFailed(app, &why));
+        }
+        let after = (priorities.raised, priorities.plain);
+        if let Some(agenda) = agenda.filter(|_| before != Some(after)) {
+            agenda.set_mark(PRIORITIES, after);
+            self.save(app);
+        }
     }
 
     pub(super) fn send(
@@ -165,7 +226,9 @@ impl Apps {
                     cx.out.report(SeatEvent::AppFailed(app, &why));
                     continue;
                 }
-                Message::GroupMod(_) | Message::MeterMod(_) => self.last_numbered = Some(app),
+                Message::GroupMod(_) | Message::MeterMod(_) | Message::PortMod(_) => {
+                    self.last_numbered = Some(app)
+                }
                 _ => {}
             }
             cx.sending(occasion.right).command(&message);
@@ -180,6 +243,9 @@ impl Occasion<'_> {
         match message {
             Message::FlowMod(flow) if flow.command != FlowModCommand::Add && version == Version::V1_0 => {
                 Err("OpenFlow 1.0 cannot change the flows of one application alone; give them timeouts".to_owned())
+            }
+            Message::FlowMod(flow) if target.setup.cannot_continue(flow) => {
+                Err("continue needs Open vSwitch with OpenFlow 1.3 or later, and cluster level 5".to_owned())
             }
             Message::GroupMod(group) if target.groups.iter().any(|it| it.spec.group_id == group.group_id) => {
                 Err(format!("group {} is a declared one; take another number", group.group_id.0))

@@ -65,6 +65,8 @@ pub(super) struct Checkpoints {
     quiet_until: Duration,
     /// Whether a standby wants a checkpoint, to get in step.
     is_wanted: bool,
+    /// Whether no other node has been known to keep copies during this session. The checkpoints of ticks are enough then.
+    is_unheard: bool,
     /// The checkpoint that was sent for it. The one that follows its return has a position that the standby knows.
     first_of_two: Option<Name>,
     /// The owner that this standby has asked for that.
@@ -156,6 +158,7 @@ impl Checkpoints {
             handed: None,
             quiet_until: Duration::ZERO,
             is_wanted: false,
+            is_unheard: true,
             first_of_two: None,
             asked: None,
             takes_bundles: false,
@@ -241,6 +244,8 @@ impl Checkpoints {
             (Delivery::BestEffort, Some(Limitation::NoRoles))
         } else if log.has_one_node {
             (Delivery::BestEffort, Some(Limitation::OneNode))
+        } else if cx.exit.has_guest && cx.out.has_one_guest() {
+            (Delivery::BestEffort, Some(Limitation::Guest))
         } else if cx.exit.has_guest {
             (Delivery::AtLeastOnce, Some(Limitation::Guest))
         } else {
@@ -248,6 +253,7 @@ impl Checkpoints {
         };
         let (before, was_on) = (self.mode, self.is_on());
         self.mode = log.delivery.min(most);
+        self.is_unheard &= log.has_one_session && self.mode != Delivery::ExactlyOnce;
         self.limitation = limitation.filter(|_| self.mode != log.delivery);
         if was_on != self.is_on() {
             self.forget_stream(cx);
@@ -279,7 +285,7 @@ impl Checkpoints {
 
     /// Takes in a standby's request for a checkpoint.
     pub(super) fn want(&mut self) {
-        self.is_wanted = true;
+        (self.is_wanted, self.is_unheard) = (true, false);
     }
 
     /// Takes in that the commands of a refused bundle were sent again, without their checkpoint.
@@ -385,7 +391,7 @@ impl Checkpoints {
             self.copies.answer(stamp);
             (self.handed, self.unconfirmed) = (None, self.unconfirmed.saturating_add(1));
         }
-        self.unconfirmed >= MAX_UNCONFIRMED
+        self.unconfirmed >= MAX_UNCONFIRMED && !self.is_unheard
     }
 
     pub(super) fn unconfirmed(&self, owner: NodeId, switches: usize) -> Option<Unconfirmed> {

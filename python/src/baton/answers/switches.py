@@ -66,6 +66,8 @@ class Guest(Answer):
     """Flows, groups and meters in which it differs from the switch, and so from other guests."""
     disagreement: str = ""
     """One of them, in words."""
+    decides: Optional[bool] = None
+    """Whether it decides for all switches. Absent if each guest decides for those of its own node."""
 
 
 class Session(Answer):

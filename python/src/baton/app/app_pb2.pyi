@@ -7,14 +7,16 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class FromApp(_message.Message):
-    __slots__ = ("hello", "replies", "busy_us")
+    __slots__ = ("hello", "replies", "busy_us", "is_stopped")
     HELLO_FIELD_NUMBER: _ClassVar[int]
     REPLIES_FIELD_NUMBER: _ClassVar[int]
     BUSY_US_FIELD_NUMBER: _ClassVar[int]
+    IS_STOPPED_FIELD_NUMBER: _ClassVar[int]
     hello: Hello
     replies: _containers.RepeatedCompositeFieldContainer[Reply]
     busy_us: int
-    def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., replies: _Optional[_Iterable[_Union[Reply, _Mapping]]] = ..., busy_us: _Optional[int] = ...) -> None: ...
+    is_stopped: bool
+    def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., replies: _Optional[_Iterable[_Union[Reply, _Mapping]]] = ..., busy_us: _Optional[int] = ..., is_stopped: _Optional[bool] = ...) -> None: ...
 
 class Hello(_message.Message):
     __slots__ = ("name", "version", "oldest", "wants_ticks", "wants_network", "guards", "durable", "has_cluster_copy")
@@ -247,7 +249,7 @@ class Change(_message.Message):
     def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
 
 class Command(_message.Message):
-    __slots__ = ("flow", "forward", "send", "set", "declare", "group", "meter", "timer", "ask", "work", "respond", "at")
+    __slots__ = ("flow", "forward", "send", "set", "declare", "group", "meter", "timer", "ask", "work", "respond", "port", "move_to", "at")
     FLOW_FIELD_NUMBER: _ClassVar[int]
     FORWARD_FIELD_NUMBER: _ClassVar[int]
     SEND_FIELD_NUMBER: _ClassVar[int]
@@ -259,6 +261,8 @@ class Command(_message.Message):
     ASK_FIELD_NUMBER: _ClassVar[int]
     WORK_FIELD_NUMBER: _ClassVar[int]
     RESPOND_FIELD_NUMBER: _ClassVar[int]
+    PORT_FIELD_NUMBER: _ClassVar[int]
+    MOVE_TO_FIELD_NUMBER: _ClassVar[int]
     AT_FIELD_NUMBER: _ClassVar[int]
     flow: str
     forward: str
@@ -271,8 +275,10 @@ class Command(_message.Message):
     ask: Ask
     work: Named
     respond: Respond
+    port: ChangePort
+    move_to: int
     at: int
-    def __init__(self, flow: _Optional[str] = ..., forward: _Optional[str] = ..., send: _Optional[_Union[Send, _Mapping]] = ..., set: _Optional[_Union[Set, _Mapping]] = ..., declare: _Optional[_Union[Declare, _Mapping]] = ..., group: _Optional[str] = ..., meter: _Optional[str] = ..., timer: _Optional[_Union[Timer, _Mapping]] = ..., ask: _Optional[_Union[Ask, _Mapping]] = ..., work: _Optional[_Union[Named, _Mapping]] = ..., respond: _Optional[_Union[Respond, _Mapping]] = ..., at: _Optional[int] = ...) -> None: ...
+    def __init__(self, flow: _Optional[str] = ..., forward: _Optional[str] = ..., send: _Optional[_Union[Send, _Mapping]] = ..., set: _Optional[_Union[Set, _Mapping]] = ..., declare: _Optional[_Union[Declare, _Mapping]] = ..., group: _Optional[str] = ..., meter: _Optional[str] = ..., timer: _Optional[_Union[Timer, _Mapping]] = ..., ask: _Optional[_Union[Ask, _Mapping]] = ..., work: _Optional[_Union[Named, _Mapping]] = ..., respond: _Optional[_Union[Respond, _Mapping]] = ..., port: _Optional[_Union[ChangePort, _Mapping]] = ..., move_to: _Optional[int] = ..., at: _Optional[int] = ...) -> None: ...
 
 class Timer(_message.Message):
     __slots__ = ("name", "after_ms", "repeats")
@@ -327,3 +333,11 @@ class Declare(_message.Message):
     name: str
     flow: str
     def __init__(self, dpid: _Optional[int] = ..., name: _Optional[str] = ..., flow: _Optional[str] = ...) -> None: ...
+
+class ChangePort(_message.Message):
+    __slots__ = ("number", "action")
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    ACTION_FIELD_NUMBER: _ClassVar[int]
+    number: int
+    action: str
+    def __init__(self, number: _Optional[int] = ..., action: _Optional[str] = ...) -> None: ...

@@ -75,7 +75,7 @@ def serve(app: App, name: str, admin: str, tls: Path | None = None) -> None:
     outbox.put(runner.hello(name))
     classes.use(app._modules)
     if breakpoints := _hook_breakpoints():
-        breakpoints.keep_alive = lambda: outbox.put(pb.FromApp())
+        breakpoints.keep_alive = lambda: outbox.put(pb.FromApp(is_stopped=True))
     with _channel(admin, tls) as channel:
         call = channel.stream_stream(METHOD, pb.FromApp.SerializeToString, pb.ToApp.FromString)
         try:

@@ -51,6 +51,14 @@ class Commands(ABC):
         """Adds or replaces a meter, written as for `ovs-ofctl`. `delete meter=1` deletes one."""
         self._add(meter=meter)
 
+    def port(self, number: int, action: str) -> None:
+        """Changes a port as `ovs-ofctl mod-port` does, with an action such as `down`, `up` or `no-forward`."""
+        self._add(port=pb.ChangePort(number=number, action=action))
+
+    def move_to(self, node: int) -> None:
+        """Asks the cluster to move the switch to a node. `App.on_error` gets a refusal."""
+        self._add(move_to=node)
+
     def send(self, actions: str, data: bytes | SupportsBytes) -> None:
         """Sends a new packet."""
         self._add(send=pb.Send(actions=actions, data=bytes(data)))
@@ -58,6 +66,7 @@ class Commands(ABC):
     def ask(self, question: str, name: str | None = None) -> None:
         """Asks for `flows`, `flows MATCH`, `ports`, `groups`, `meters`, `queues`, `tables`, `echo` or `barrier`.
 
+        `switches` lists all switches with their owners.
         `App.on_result` gets the answer under `name`, which is the question by default.
         """
         self._add(ask=pb.Ask(name=name or question, question=question))

@@ -215,6 +215,8 @@ class Network:
             or it.meter
             or it.ask.question
             or it.declare.flow
+            or (it.port.action and f"{it.port.number} {it.port.action}")
+            or str(it.move_to or "")
         ):
             self.commands.append((it.at or it.declare.dpid or event.dpid, kind, text))
 

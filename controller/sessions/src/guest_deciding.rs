@@ -1,0 +1,128 @@
+//! Drives the parts that let one guest decide for all switches; see [`guest::deciding`].
+
+use crate::guest_driver::GuestDriver;
+use crate::timers::Timer;
+use guest::deciding::{Carrier, Exit, Turns};
+use guest::{Count, Host, Relay};
+use migration::NodeId;
+use migration::delivery::Checkpoint;
+use migration::ownership::Decider;
+use migration::seat::{GuestNote, GuestPacket, Io, Marker, Reading, Writer};
+use openflow::framing::Frames;
+use openflow::{Frame, Message};
+use std::time::Duration;
+
+/// These parts at one switch. The courier is the [`GuestDriver`]'s.
+#[derive(Default)]
+pub(crate) struct Deciding {
+    carrier: Carrier,
+    turns: Turns,
+}
+
+/// Time after which a copy that waits for another session is looked at again.
+const LOOK_AGAIN: Duration = Duration::from_millis(2);
+
+impl Deciding {
+    /// Takes in a message of the switch; returns whether it concerns nobody else.
+    pub(crate) fn handle_switch(
+        &mut self,
+        relay: &mut Option<Relay>,
+        host: &mut GuestDriver<'_, '_>,
+        frame: &Frame,
+    ) -> bool {
+        let standard = host.mandate.and_then(|_| guest::standard_packet_in(frame));
+        let Message::PacketIn(packet) = &standard.as_ref().unwrap_or(frame).message else {
+            return self.carrier.handle_switch(frame);
+        };
+        let is_ours = || {
+            matches!(Marker::read(packet), Reading::Marker(_)) || Checkpoint::read(packet).is_some()
+        };
+        let Some(relay) = relay.as_mut().filter(|_| host.mandate.is_some() && !is_ours()) else {
+            return false;
+        };
+        match (guest::signer(&packet.data), packet.clone()) {
+            (None, packet) => (0..self.turns.push(packet)).for_each(|_| host.count(Count::Dropped)),
+            (Some(_), probe) if host.say() == Writer::Ours => {
+                relay.handle_heard(host, GuestPacket::Own(probe))
+            }
+            (Some(_), probe) => relay.handle_heard(host, GuestPacket::Copy(probe)),
+        }
+        false
+    }
+
+    pub(crate) fn handle_note(
+        &mut self,
+        relay: &mut Option<Relay>,
+        host: &mut GuestDriver<'_, '_>,
+        from: NodeId,
+        note: GuestNote,
+    ) {
+        match (note, relay) {
+            (GuestNote::Carry { term, id, requests }, _) => {
+                self.carrier.accept(Decider { node: from, term }, id, requests, host.now())
+            }
+            (GuestNote::Carried { id, done, replies }, relay) => {
+                if host.courier.handle_receipt(id, done as usize)
+                    && let Some(relay) = relay
+                {
+                    for reply in Frames::of(replies.into()).flatten() {
+                        relay.handle_switch(host, &reply);
+                    }
+                    relay.follow(host);
+                }
+            }
+            (GuestNote::Heard(heard), Some(_)) if host.say() != Writer::Ours => {
+                self.turns.note_heard(heard, host.now())
+            }
+            (note, Some(relay)) => relay.handle_note(host, from, note),
+            (_, None) => {}
+        }
+    }
+
+    /// Does what is due; to be called after every call of the relay or the seat.
+    pub(crate) fn advance(&mut self, relay: &mut Option<Relay>, host: &mut GuestDriver<'_, '_>) {
+        match relay.as_mut().filter(|_| host.mandate.is_some()) {
+            Some(relay) => self.give_packets(relay, host),
+            None => self.turns = Turns::default(),
+        }
+        while let Some((to, note)) = self.next_note(host) {
+            if to == host.ctx.driver.me() {
+                self.handle_note(relay, host, to, note);
+            } else {
+                host.send_note(to, note);
+            }
+        }
+    }
+
+    fn next_note(&mut self, host: &mut GuestDriver<'_, '_>) -> Option<(NodeId, GuestNote)> {
+        let (me, now) = (host.ctx.driver.me(), host.now());
+        self.carrier.next(host.ctx, now).or_else(|| {
+            // Without an owner, a batch waits at this node.
+            let owner = if let Writer::Theirs(owner) = host.ctx.writer() { owner } else { me };
+            let term = host.mandate.and_then(|it| it.decider).map_or(0, |it| it.term);
+            let driver = &host.ctx.driver;
+            host.courier.next([me, owner], term, now, |node| {
+                driver.read(|state| state.can_serve(node, driver.state.dpid))
+            })
+        })
+    }
+
+    fn give_packets(&mut self, relay: &mut Relay, host: &mut GuestDriver<'_, '_>) {
+        let now = host.now();
+        let copies =
+            Vec::from_iter(std::iter::from_fn(|| self.turns.next_copy(&host.sightings(), now)));
+        copies.into_iter().for_each(|packet| relay.handle_heard(host, GuestPacket::Copy(packet)));
+        if self.turns.has_copies() {
+            host.ctx.driver.io.timers.set(Timer::GuestTurn, LOOK_AGAIN);
+        }
+        let room = if host.say() == Writer::Ours { relay.room(now) } else { 0 };
+        let (own, heard): (Vec<_>, Vec<_>) =
+            std::iter::from_fn(|| self.turns.next_own(&host.sightings())).take(room).unzip();
+        own.into_iter().for_each(|packet| relay.handle_heard(host, GuestPacket::Own(packet)));
+        if !heard.is_empty() {
+            for node in host.ctx.driver.io.node.peers.recipients() {
+                host.send_note(node, GuestNote::Heard(heard.clone()));
+            }
+        }
+    }
+}

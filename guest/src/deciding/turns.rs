@@ -1,0 +1,84 @@
+//! The packet-ins of one switch that this node's guest has not heard.
+//!
+//! A standby's guest gets each one after the deciding guest has got it. What is left at a take-over is thus what no guest has heard.
+//!
+//! A packet that the deciding guest has sent at one switch comes in at the next. A standby's guest gets it there only after it has
+//! sent the packet too. Otherwise it could read its connections in the wrong order, and place a host at the wrong switch.
+
+use crate::Sightings;
+use crate::recent::digest;
+use openflow::{BufferId, Dpid, PacketIn};
+use std::collections::VecDeque;
+use std::time::Duration;
+
+/// Packet-ins that wait for their turn.
+#[derive(Debug, Default)]
+pub struct Turns {
+    packets: VecDeque<(u64, PacketIn)>,
+    bytes: usize,
+    /// What the deciding guest has got, each with the time until which it may wait here.
+    heard: VecDeque<(u64, Option<Dpid>, Duration)>,
+}
+
+const MAX_BYTES: usize = 8 << 20;
+const MAX_HEARD: usize = 32_768;
+/// How far a digest is looked for. A flood makes the streams of two nodes differ by more, and they meet again after it.
+const MAX_SEARCH: usize = 256;
+/// A guest that decides differently never sends the packet.
+const MAX_WAIT: Duration = Duration::from_millis(500);
+
+impl Turns {
+    /// Takes in a packet-in of the switch; returns how many older ones have made room for it.
+    pub fn push(&mut self, packet: PacketIn) -> usize {
+        self.bytes += memory(&packet);
+        self.packets.push_back((digest(BufferId::NO_BUFFER, &packet.data), packet));
+        std::iter::from_fn(|| (self.bytes > MAX_BYTES).then(|| self.pop())).count()
+    }
+
+    /// Takes in what the deciding guest has got.
+    pub fn note_heard(&mut self, heard: Vec<(u64, Option<Dpid>)>, now: Duration) {
+        let heard = heard.into_iter().take(MAX_HEARD - self.heard.len());
+        self.heard.extend(heard.map(|(digest, cause)| (digest, cause, now + MAX_WAIT)));
+    }
+
+    /// Returns whether a copy waits for something.
+    pub fn has_copies(&self) -> bool {
+        !self.heard.is_empty()
+    }
+
+    /// Returns the next packet-in that the deciding guest has got, if it is due.
+    pub fn next_copy(&mut self, sightings: &Sightings, now: Duration) -> Option<PacketIn> {
+        loop {
+            let &(digest, cause, until) = self.heard.front()?;
+            let mut digests = self.packets.iter().map(|(it, _)| *it);
+            let place = digests.by_ref().take(MAX_SEARCH).position(|it| it == digest);
+            let has_cause = cause.is_none_or(|at| sightings.has_sent(digest, at));
+            match place {
+                Some(0) if has_cause || now >= until => drop(self.heard.pop_front()),
+                // A note was lost, or the deciding guest's node has dropped packet-ins.
+                Some(1..) => {}
+                None if digests.next().is_some() => {}
+                None if now >= until => {
+                    self.heard.pop_front();
+                    continue;
+                }
+                Some(0) | None => return None,
+            }
+            return self.pop().map(|(_, packet)| packet);
+        }
+    }
+
+    /// Returns the next packet-in for a guest that decides, and what the standbys are told of it.
+    pub fn next_own(&mut self, sightings: &Sightings) -> Option<(PacketIn, (u64, Option<Dpid>))> {
+        let (digest, packet) = self.heard.is_empty().then(|| self.pop())??;
+        Some((packet, (digest, sightings.sender_of(digest))))
+    }
+
+    fn pop(&mut self) -> Option<(u64, PacketIn)> {
+        self.packets.pop_front().inspect(|(_, packet)| self.bytes -= memory(packet))
+    }
+}
+
+fn memory(packet: &PacketIn) -> usize {
+    size_of::<(u64, PacketIn)>() + packet.data.len()
+}

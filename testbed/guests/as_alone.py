@@ -1,0 +1,233 @@
+#!/usr/bin/env python3
+"""A guest that decides for all switches does the same behind three nodes as alone: in moves, and after the loss of its node.
+
+    sudo testbed/guests/as_alone.py [thesis] [probes] [router] [firewall] [--moves 100]
+
+Ends with one JSON object; exits 0 only if all is well.
+"""
+
+# scenario(short, busy): --moves 12
+# scenario(long, busy)
+
+import argparse
+import itertools
+import json
+import os
+import socket
+import tempfile
+import threading
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+from statistics import median
+
+import lab
+from demos.site import paced, raw, spawn
+from harness import LONG_LEASES, await_newest_level, kill, lost, ofctl, reconnect_quickly
+from lab import plugin, wait_until
+from mininet.net import Mininet
+from mininet.node import OVSSwitch, RemoteController
+from mininet.topo import Topo
+
+THESIS = f"env SEED={{node}} osken-manager {plugin.RYU_LISTEN} {lab.HERE / 'thesis.py'}"
+NODES, EDGE, DELAY_S, REST_PORT = (1, 2, 3), 9, 0.05, 8080
+
+
+class Ring(Topo):
+    """Port N of a switch leads to switch N. The host `h9` stands for a long cable between the first two."""
+
+    def build(self):
+        for n in NODES:
+            self.addLink(self.addHost(f"h{n}"), self.addSwitch(f"s{n}"), port2=EDGE)
+        for n in 1, 2:
+            self.addLink(f"s{n}", "s3", port1=3, port2=n)
+            self.addLink(self.addHost("h9", ip=None), f"s{n}", port2=3 - n)
+
+
+@contextmanager
+def network(guest, mode=None):
+    """Without a mode, the guest is the only controller."""
+    os.chdir(tempfile.mkdtemp())
+    if mode:
+        controller = plugin.BatonCluster("c0", len(NODES), LONG_LEASES, guest=guest, guest_mode=mode, guest_timeout_ms=5_000)
+    else:
+        alone = plugin.Guest(guest, 1)
+        alone.start(Path("alone"))
+        alone.wait_until_listening()
+        controller = RemoteController("c0", ip="127.0.0.1", port=alone.port)
+    switch = plugin.BatonSwitch if mode else partial(OVSSwitch, datapath="user")
+    net = Mininet(Ring(), switch, controller=controller, autoSetMacs=True)
+    net.cluster = mode and controller.cluster
+    net.start()
+    try:
+        wait_until("the first flows", lambda: all(flows(net)))
+        if mode:
+            await_newest_level(net.cluster)
+            reconnect_quickly()
+            move(net, range(3))
+        yield net
+    finally:
+        net.stop()
+        if not mode:
+            alone.stop()
+
+
+def flows(net):
+    return [sorted(ofctl("--no-stats", "dump-flows", it.name).splitlines()) for it in net.switches]
+
+
+def move(net, turns):
+    """After every third turn, each node owns one switch."""
+    for turn, protocol in zip(turns if net.cluster else [], itertools.cycle(["erc", "erc", "elasticon", "direct"])):
+        net.cluster.ask("migrate", f"s{turn % 3 + 1}", "--to", str((turn + turn // 3) % 3 + 1), "--protocol", protocol)
+
+
+def listen(link, take):
+    def run():
+        while True:
+            frame, address = link.recvfrom(2_000)
+            if address[2] != socket.PACKET_OUTGOING:
+                take(frame)
+
+    spawn(run)
+
+
+def learnt(files, kind):
+    """Returns the values of each guest, by its seed."""
+    notes = [json.loads(line) for file in files if file.exists() for line in file.read_text().splitlines()]
+    return {seed: [value for by, of, value in notes if (by, of) == (seed, kind)] for seed in {it[0] for it in notes}}
+
+
+def frames(n):
+    """Returns an ARP request, the frame of a new host, and a datagram."""
+    head = b"\xff" * 6 + b"\2" + n.to_bytes(5)
+    rest = "0806 0001 0800 0604 0001", "88b6", f"0800 4500002e 00000000 4011 0000 0a090001 0a090003 {1_000 + n:04x} 0009 001a"
+    return [(head + bytes.fromhex(it)).ljust(60, b"\0") for it in rest]
+
+
+def watch_thesis(mode, moves, kinds=3):
+    """Returns what hosts and switches have got, and the delay that each guest has measured."""
+    with network(THESIS, mode) as net, ThreadPoolExecutor() as pool:
+        ends, arrived, sender = [raw(net["h9"], it) for it in net["h9"].intfNames()], [], raw(net["h1"])
+        listen(ends[0], lambda frame: threading.Timer(DELAY_S, ends[1].send, [frame]).start())
+        for name in "h2", "h3":
+            listen(raw(net[name]), lambda frame, name=name: arrived.append((name, frame)))
+        moving, sent = pool.submit(move, net, range(3, 3 + moves)), [frames(n)[:kinds] for n in range(4 * max(moves, 10))]
+        for frame in paced(list(itertools.chain(*sent)), 90):
+            sender.send(frame)
+        moving.result()
+        wait_until("the first frames", lambda: len(arrived) >= (kinds + 1) * len(sent))
+        if kinds == 3:
+            # The guest ignores these, so only a whole path delivers them.
+            for *_, datagram in paced(sent, 200):
+                sender.send(datagram)
+            wait_until("the second datagrams", lambda: len(arrived) >= 5 * len(sent))
+        files = [Path("learnt"), *(net.cluster.guests[n].directory / "files/learnt" for n in (2, 3) if mode == "one")]
+        has_all = lambda kind, count: [len(it) >= count for it in learnt(files, kind).values()] == [True] * (3 if mode else 1)
+        wait_until("every guest", lambda: has_all("delay", 9) and has_all("place", len(sent) * (kinds == 3)))
+        assert mode != "one" or all(len(learnt([it], "delay")) == 1 for it in files), "guests share a file"
+        assert {place for each in learnt(files, "place").values() for place in each} <= {1}, learnt(files, "place")
+        return (Counter(arrived), flows(net)), [median(it) for _, it in sorted(learnt(files, "delay").items())]
+
+
+def compare(mode, moves, kinds):
+    (alone, [delay]), (behind, delays) = watch_thesis(None, moves, kinds), watch_thesis(mode, moves, kinds)
+    assert behind == alone, (behind[0] - alone[0], alone[0] - behind[0], [set(a) ^ set(b) for a, b in zip(alone[1], behind[1], strict=True)])
+    assert all(DELAY_S < it < 1.5 * delay for it in delays), (delay, delays)
+    return {"frames": alone[0].total(), "flows": sum(map(len, alone[1])), "delay_alone_ms": round(1e3 * delay, 1), "delays_ms": [round(1e3 * it, 1) for it in delays]}
+
+
+def thesis(moves):
+    return compare("one", moves, 3)
+
+
+def probes(_):
+    """Delays and relayed ARP requests are right in the other mode too."""
+    return compare("each", 0, 1)
+
+
+def rest(path, posted=None, method=None):
+    return json.loads(lab.http(REST_PORT, path, posted, method))
+
+
+def decider(net):
+    return next((it["node"] for it in (net.cluster.call("status")[1] or {}).get("guests", []) if it.get("decides")), None)
+
+
+def lose_deciders(net, check):
+    """Kills the deciding guest with its node, and then the next guest alone. The third to decide has restarted."""
+    cluster, took = net.cluster, []
+    for with_node in True, False:
+        victim, began = decider(net), time.monotonic()
+        kill(cluster, [victim] * with_node)
+        cluster.guests[victim].kill()
+        wait_until("another deciding guest", lambda victim=victim: decider(net) not in (None, victim))
+        took.append(round(time.monotonic() - began, 1))
+        check()
+        if with_node:
+            cluster.start_guest(victim)
+            cluster.guests[victim].wait_until_listening()
+            cluster.start_node(victim)
+            for switch in net.switches:
+                cluster.wait_for_guests(switch.dpid)
+    return {"succeeded_after_s": took, "last_decider": decider(net)}
+
+
+def router(moves):
+    with network("ryu ryu.app.rest_router", "one") as net:
+        for n, other in (1, 3), (3, 1):
+            net[f"h{n}"].setIP(f"10.{n}.0.2/24")
+            net[f"h{n}"].cmd(f"ip route add default via 10.{n}.0.1")
+            for setting in {"address": f"10.{n}.0.1/24"}, {"address": f"10.9.0.{n}/24"}, {"gateway": f"10.9.0.{other}"}:
+                rest(f"/router/{n:016x}", setting)
+        rest(f"/router/{2:016x}", {"address": "10.2.0.1/24"})
+        rest(f"/router/{2:016x}", {"address_id": 1}, "DELETE")
+        configuration = lambda: [rest(f"/router/{n:016x}") for n in NODES]
+        configured, senders = configuration(), itertools.count(10)
+        assert "10.9.0.3" in str(configured) and "10.2.0.1" not in str(configured), configured
+
+        def check():
+            assert configuration() == configured, (configuration(), configured)
+            # A new address needs the guest.
+            net["h3"].cmd(f"ip address add {(address := f'10.3.0.{next(senders)}')}/24 dev h3-eth0")
+            wait_until("a routed ping", lambda: not lost(net["h1"], address, 1))
+
+        move(net, range(3, 3 + moves))
+        check()
+        return lose_deciders(net, check)
+
+
+def firewall(moves):
+    with network("ryu ryu.app.rest_firewall", "one") as net:
+        for n in 1, 3:
+            rest(f"/firewall/module/enable/{n:016x}", method="PUT")
+        rest("/firewall/rules/all", {"nw_proto": "ICMP"})
+        numbers = itertools.count(2)
+
+        def check():
+            number = next(numbers)
+            assert f"rule_id={number}" in str(rest(f"/firewall/rules/{1:016x}", {"nw_src": f"10.7.0.{number}"}))
+            [rules] = rest(f"/firewall/rules/{1:016x}")[0]["access_control_list"]
+            assert sorted(it["rule_id"] for it in rules["rules"]) == list(range(1, number + 1))
+            assert [lost(net["h1"], net[it].IP(), 1) for it in ("h3", "h2")] == [0, 1]
+
+        move(net, range(3, 3 + moves))
+        check()
+        return lose_deciders(net, check)
+
+
+def main() -> None:
+    parts = {it.__name__: it for it in (thesis, probes, router, firewall)}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", default=list(parts))
+    parser.add_argument("--moves", type=int, default=100)
+    options = parser.parse_args()
+    lab.enter()
+    print(json.dumps({name: lab.say(name) or parts[name](options.moves) for name in options.parts}), flush=True)
+
+
+if __name__ == "__main__":
+    main()
