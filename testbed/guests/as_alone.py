@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A guest that decides for all switches does the same behind three nodes as alone: in moves, and after the loss of its node.
 
-    sudo testbed/guests/as_alone.py [thesis] [probes] [router] [firewall] [--moves 100]
+    sudo testbed/guests/as_alone.py [thesis] [probes] [router] [firewall] [history] [--moves 100]
 
 Ends with one JSON object; exits 0 only if all is well.
 """
@@ -26,7 +26,7 @@ from statistics import median
 
 import lab
 from demos.site import paced, raw, spawn
-from harness import LONG_LEASES, await_newest_level, kill, lost, ofctl, reconnect_quickly
+from harness import LONG_LEASES, await_newest_level, kill, lost, ofctl, reconnect_quickly, sh
 from lab import plugin, wait_until
 from mininet.net import Mininet
 from mininet.node import OVSSwitch, RemoteController
@@ -109,7 +109,7 @@ def frames(n):
 
 
 def watch_thesis(mode, moves, kinds=3):
-    """Returns what hosts and switches have got, and the delay that each guest has measured."""
+    """Returns what hosts and switches have got, and the delays that each guest has measured."""
     with network(THESIS, mode) as net, ThreadPoolExecutor() as pool:
         ends, arrived, sender = [raw(net["h9"], it) for it in net["h9"].intfNames()], [], raw(net["h1"])
         listen(ends[0], lambda frame: threading.Timer(DELAY_S, ends[1].send, [frame]).start())
@@ -128,15 +128,19 @@ def watch_thesis(mode, moves, kinds=3):
         files = [Path("learnt"), *(net.cluster.guests[n].directory / "files/learnt" for n in (2, 3) if mode == "one")]
         has_all = lambda kind, count: [len(it) >= count for it in learnt(files, kind).values()] == [True] * (3 if mode else 1)
         wait_until("every guest", lambda: has_all("delay", 9) and has_all("place", len(sent) * (kinds == 3)))
-        assert mode != "one" or all(len(learnt([it], "delay")) == 1 for it in files), "guests share a file"
+        assert mode != "one" or learnt(files[:1], "delay").keys() == {"1"}, "guests share a file"
         assert {place for each in learnt(files, "place").values() for place in each} <= {1}, learnt(files, "place")
-        return (Counter(arrived), flows(net)), [median(it) for _, it in sorted(learnt(files, "delay").items())]
+        delays, asked = learnt(files, "delay"), learnt(files, "probe")
+        assert all(len(delays[seed]) <= len(asked[seed]) for seed in delays), "a guest hears the probes of others"
+        return (Counter(arrived), flows(net)), [it for _, it in sorted(delays.items())]
 
 
 def compare(mode, moves, kinds):
     (alone, [delay]), (behind, delays) = watch_thesis(None, moves, kinds), watch_thesis(mode, moves, kinds)
     assert behind == alone, (behind[0] - alone[0], alone[0] - behind[0], [set(a) ^ set(b) for a, b in zip(alone[1], behind[1], strict=True)])
-    assert all(DELAY_S < it < 1.5 * delay for it in delays), (delay, delays)
+    # A busy machine only adds to a delay.
+    assert all(DELAY_S < median(it) and min(it) < 1.5 * min(delay) for it in delays), (delay, delays)
+    delay, *delays = map(median, [delay, *delays])
     return {"frames": alone[0].total(), "flows": sum(map(len, alone[1])), "delay_alone_ms": round(1e3 * delay, 1), "delays_ms": [round(1e3 * it, 1) for it in delays]}
 
 
@@ -219,8 +223,23 @@ def firewall(moves):
         return lose_deciders(net, check)
 
 
+def history(_):
+    """Switches that reconnect get no old call again, and every standby does."""
+    with network("ryu ryu.app.ofctl_rest ryu.app.rest_firewall", "one") as net:
+        lab.http(REST_PORT, "/stats/flowentry/add", {"dpid": 1, "priority": 77})
+        calls = lambda: sorted(it.log.read_text().count("flowentry/add") for it in net.cluster.guests.values())
+        wait_until("every guest", lambda: calls() == [1, 1, 1])
+        sh("ovs-appctl bridge/reconnect")
+        wait_until("the standbys", lambda: calls() == [1, 2, 2])
+        rest("/stats/flow/1", {"priority": 77})
+        assert calls() == [1, 2, 2] and len(net.cluster.ask("app", "state", "baton-guest")["items"]) == 2
+        net.cluster.ask("node", "drain", str(before := decider(net)))
+        wait_until("another deciding guest", lambda: decider(net) not in (None, before))
+        return calls()
+
+
 def main() -> None:
-    parts = {it.__name__: it for it in (thesis, probes, router, firewall)}
+    parts = {it.__name__: it for it in (thesis, probes, router, firewall, history)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=list(parts))
     parser.add_argument("--moves", type=int, default=100)

@@ -37,6 +37,7 @@ class Thesis(OSKenApp):
         while True:
             hub.sleep(random.uniform(0.3, 0.4))
             if len(self.switches) == len(SWITCHES):
+                note("probe", 0)
                 self.probed_at = time.monotonic()
                 self.send(1, 2, PROBE)
 

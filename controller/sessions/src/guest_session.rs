@@ -17,6 +17,7 @@ use openflow::{Frame, Refusal};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// The guest at one switch, for as long as the session with the switch lasts.
@@ -189,7 +190,7 @@ impl GuestSession {
             (ctx.driver.state.shared.version, ctx.driver.io.node.config.guest.patience);
         ctx.driver.io.timers.set(Timer::Guest, TICK_EVERY);
         self.awaits_hello = true;
-        self.view.connected_at = ctx.driver.now();
+        self.view.connected_at = Some(ctx.driver.now());
         self.follow_log(ctx);
         let memory = std::mem::take(&mut self.memory);
         self.with_host(ctx, |relay, _, host| {
@@ -214,6 +215,7 @@ impl GuestSession {
     }
 
     fn reconnect(&mut self, ctx: &mut SeatContext<'_>, cause: &Disconnect) {
+        ctx.driver.io.node.registry.shared_guest.has_hung_up.store(true, Ordering::Relaxed);
         let has_served = self.view.state == State::Connected;
         self.pause = if has_served { MIN_PAUSE } else { MAX_PAUSE.min(self.pause * 2) };
         if let Some(relay) = self.relay.take() {

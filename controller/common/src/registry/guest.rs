@@ -25,7 +25,7 @@ pub struct GuestView {
     /// Messages since the session with the switch began, in the order of [`Count::ALL`].
     pub counts: [u64; Count::ALL.len()],
     /// The node's uptime when the last connection to the guest began.
-    pub connected_at: Duration,
+    pub connected_at: Option<Duration>,
     /// Whether it decides for all switches, if one guest does.
     pub decides: Option<bool>,
 }
@@ -37,6 +37,8 @@ pub struct SharedGuest {
     pub sightings: Mutex<Sightings>,
     /// Whether it is repeating a REST call.
     pub is_repeating: AtomicBool,
+    /// Whether it has ended or refused a connection, as it does in a restart.
+    pub has_hung_up: AtomicBool,
 }
 
 impl Registry {
@@ -64,7 +66,7 @@ impl Registry {
         self.guests()
             .iter()
             .filter(|it| it.state != State::Down)
-            .map(|it| it.connected_at)
+            .filter_map(|it| it.connected_at)
             .collect()
     }
 

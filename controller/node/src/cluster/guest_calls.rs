@@ -22,6 +22,8 @@ pub(crate) struct GuestCalls {
     address: Option<SocketAddr>,
     /// The number of the last kept call that the guest has had.
     last: AtomicU64,
+    /// That of the last call that it has had first. It is ahead of `last` if the guest was replaced during the call.
+    own: AtomicU64,
     /// Held during a call that changes something. It has the uptime at which the guest's youngest known connection began.
     turn: Mutex<Duration>,
 }
@@ -39,7 +41,14 @@ const ROUND_INTERVAL: Duration = Duration::from_millis(100);
 
 impl GuestCalls {
     pub(crate) fn new(log: Log, registry: Arc<Registry>, address: Option<SocketAddr>) -> Self {
-        Self { log, registry, address, last: AtomicU64::new(0), turn: Mutex::default() }
+        Self {
+            log,
+            registry,
+            address,
+            last: AtomicU64::new(0),
+            own: AtomicU64::new(0),
+            turn: Mutex::default(),
+        }
     }
 
     /// Returns whether the guest lacks a kept call.
@@ -74,18 +83,23 @@ impl GuestCalls {
             drop(turn);
             return self.send(call).await;
         }
-        let (number, write) = self.log.consensus.read(|state| record(state, &call))?;
-        let response = self.send(call).await?;
+        self.log.consensus.read(|state| record(state, &call))?;
+        let response = self.send(call.clone()).await?;
         if response.status < 400 {
-            self.last.store(number, Ordering::Relaxed);
+            let unsure = || {
+                Status::unavailable(
+                    "the guest has carried the call out, but the cluster has changed meanwhile",
+                )
+            };
+            let (number, write) =
+                self.log.consensus.read(|state| record(state, &call)).map_err(|_| unsure())?;
+            self.own.store(number, Ordering::Relaxed);
             let kept = self
                 .log
                 .propose(Op::SetApp { write, reason: "a REST call of the guest".to_owned() })
                 .await;
             if !kept.is_ok_and(|reply| reply.result.is_ok()) || !self.decides() {
-                return Err(Status::unavailable(
-                    "the guest has carried the call out, but its standbys may lack it",
-                ));
+                return Err(unsure());
             }
         }
         Ok(response)
@@ -100,8 +114,13 @@ impl GuestCalls {
             else {
                 return false;
             };
-            // A guest that has lost all of its switches has restarted, or has forgotten them as Ryu's programs do.
-            if *first > std::mem::replace(youngest, *last.max(youngest)) {
+            // A guest that has lost all of its switches has restarted, or has forgotten them as Ryu's programs do. If it decides,
+            // only a restart is a reason to write its whole history to the switches again.
+            if *first > std::mem::replace(youngest, *last.max(youngest))
+                && (self.registry.shared_guest.has_hung_up.swap(false, Ordering::Relaxed)
+                    || !self.decides())
+            {
+                self.own.store(0, Ordering::Relaxed);
                 self.last.store(0, Ordering::Relaxed);
             }
             let Some((number, call)) = self.next_kept() else { return true };
@@ -114,7 +133,9 @@ impl GuestCalls {
                 });
                 awaited.any(|(dpid, _)| !state.can_serve(self.log.id, *dpid))
             });
-            if (is_late || !lacks_switches) && self.repeat(number, call, is_late).await {
+            if number == self.own.load(Ordering::Relaxed)
+                || (is_late || !lacks_switches) && self.repeat(number, call, is_late).await
+            {
                 self.last.store(number, Ordering::Relaxed);
             } else {
                 sleep(ROUND_INTERVAL).await;
