@@ -17,12 +17,21 @@ use std::time::Duration;
 pub(crate) struct Deciding {
     carrier: Carrier,
     turns: Turns,
+    /// When this guest begins to answer, if it relieves one that still runs.
+    answers_from: Duration,
 }
 
 /// Time after which a copy that waits for another session is looked at again.
 const LOOK_AGAIN: Duration = Duration::from_millis(2);
 
+/// Time in which the former deciding node reads of its successor, and tells what its guest has got until then.
+const OVERLAP: Duration = Duration::from_millis(100);
+
 impl Deciding {
+    pub(crate) fn relieve(&mut self, now: Duration) {
+        self.answers_from = now + OVERLAP;
+    }
+
     /// Takes in a message of the switch; returns whether it concerns nobody else.
     pub(crate) fn handle_switch(
         &mut self,
@@ -71,7 +80,9 @@ impl Deciding {
                     relay.follow(host);
                 }
             }
-            (GuestNote::Heard(heard), Some(_)) if host.say() != Writer::Ours => {
+            (GuestNote::Heard(heard), Some(_))
+                if host.say() != Writer::Ours || host.now() < self.answers_from =>
+            {
                 self.turns.note_heard(heard, host.now())
             }
             (note, Some(relay)) => relay.handle_note(host, from, note),
@@ -96,6 +107,13 @@ impl Deciding {
 
     fn next_note(&mut self, host: &mut GuestDriver<'_, '_>) -> Option<(NodeId, GuestNote)> {
         let (me, now) = (host.ctx.driver.me(), host.now());
+        match host.mandate.map(|it| it.say) {
+            Some(Writer::Ours) => {}
+            Some(Writer::Theirs(next)) => {
+                host.courier.take_writes(now).iter().for_each(|it| host.send_to_owner(next, it))
+            }
+            Some(Writer::Undecided | Writer::Vacant) | None => drop(host.courier.take_writes(now)),
+        }
         self.carrier.next(host.ctx, now).or_else(|| {
             // Without an owner, a batch waits at this node.
             let owner = if let Writer::Theirs(owner) = host.ctx.writer() { owner } else { me };
@@ -112,10 +130,14 @@ impl Deciding {
         let copies =
             Vec::from_iter(std::iter::from_fn(|| self.turns.next_copy(&host.sightings(), now)));
         copies.into_iter().for_each(|packet| relay.handle_heard(host, GuestPacket::Copy(packet)));
-        if self.turns.has_copies() {
+        if self.turns.has_copies() || now < self.answers_from {
             host.ctx.driver.io.timers.set(Timer::GuestTurn, LOOK_AGAIN);
         }
-        let room = if host.say() == Writer::Ours { relay.room(now) } else { 0 };
+        let room = if host.say() == Writer::Ours && now >= self.answers_from {
+            relay.room(now)
+        } else {
+            0
+        };
         let (own, heard): (Vec<_>, Vec<_>) =
             std::iter::from_fn(|| self.turns.next_own(&host.sightings())).take(room).unzip();
         own.into_iter().for_each(|packet| relay.handle_heard(host, GuestPacket::Own(packet)));

@@ -148,8 +148,9 @@ impl Host for GuestDriver<'_, '_> {
         let (version, xid) =
             (driver.state.shared.version, xid.unwrap_or_else(|| driver.io.out.reserve_xid()));
         let may_send = !is_write || mandate.say == Writer::Ours;
-        (may_send && self.courier.push(&Frame { version, xid, message: message.clone() }))
-            .then_some(xid)
+        (may_send
+            && self.courier.push(&Frame { version, xid, message: message.clone() }, driver.now()))
+        .then_some(xid)
     }
 
     fn send_to_guest(&mut self, frame: &Frame) {

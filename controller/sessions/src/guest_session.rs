@@ -80,13 +80,12 @@ impl GuestSession {
     /// Reads what is declared for the switch, and which guest decides.
     pub(crate) fn follow_log(&mut self, ctx: &mut SeatContext<'_>) {
         self.declared = ctx.driver.declared();
-        self.mandate = Mandate::read(&ctx.driver);
-        let before = std::mem::replace(
-            &mut self.view.decides,
-            self.mandate.map(|it| it.say == Writer::Ours),
-        );
-        if before == Some(true) && self.view.decides != before {
-            self.courier.end_term();
+        let before = std::mem::replace(&mut self.mandate, Mandate::read(&ctx.driver));
+        self.view.decides = self.mandate.map(|it| it.say == Writer::Ours);
+        if self.view.decides == Some(true)
+            && before.is_some_and(|it| matches!(it.say, Writer::Theirs(_)))
+        {
+            self.deciding.relieve(ctx.driver.io.node.clock.elapsed());
         }
     }
 

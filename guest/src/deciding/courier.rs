@@ -23,6 +23,7 @@ pub struct Courier {
 struct Request {
     kind: Kind,
     bytes: Vec<u8>,
+    at: Duration,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -67,20 +68,29 @@ impl Courier {
     }
 
     /// Takes a request; returns whether there was room.
-    pub fn push(&mut self, frame: &Frame) -> bool {
+    pub fn push(&mut self, frame: &Frame, at: Duration) -> bool {
         let mut bytes = Vec::new();
         let has_room = self.bytes < MAX_BYTES;
         if has_room && frame.encode(&mut bytes).is_ok() {
-            let request = Request { kind: Kind::of(&frame.message), bytes };
+            let request = Request { kind: Kind::of(&frame.message), bytes, at };
             self.bytes += request.memory();
             self.queue.push_back(request);
         }
         has_room
     }
 
-    /// Drops the writes of a guest whose term is over. It still awaits the replies to the rest.
-    pub fn end_term(&mut self) {
+    /// Takes back the writes of a guest whose term is over, once no batch is under way. Returns the recent ones, for its successor.
+    pub fn take_writes(&mut self, now: Duration) -> Vec<Message> {
+        if self.batch.is_some() {
+            return Vec::new();
+        }
+        let recent =
+            self.queue.iter().filter(|it| it.kind == Kind::Write && now < it.at + GIVE_UP_AFTER);
+        let writes = recent
+            .filter_map(|it| Some(Frame::decode(&it.bytes.clone().into()).ok()?.message))
+            .collect();
         self.start_over(|kind| matches!(kind, Kind::Read | Kind::Barrier));
+        writes
     }
 
     fn start_over(&mut self, keeps: fn(Kind) -> bool) {

@@ -71,7 +71,7 @@ proptest! {
         let (count, mut written, mut confirmed) = (steps.len() as u16, Vec::new(), Vec::new());
         for (step, (target, moves_after, loss)) in (0..).zip(steps.into_iter().chain([(0, 0, 2); 9])) {
             if step < count {
-                prop_assert!(courier.push(&write(step)) && courier.push(&frame(100 + u32::from(step), Message::BarrierRequest)));
+                prop_assert!(courier.push(&write(step), NOW) && courier.push(&frame(100 + u32::from(step), Message::BarrierRequest), NOW));
             }
             let now = crate::TICK_EVERY * step.into();
             let Some((to, GuestNote::Carry { id, requests, .. })) = courier.next([DECIDER.node, master], DECIDER.term, now, |_| true).filter(|_| loss != 0) else { continue };

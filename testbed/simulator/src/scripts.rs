@@ -253,7 +253,16 @@ async fn one_guest(lab: &Lab, mut random: Seeded) -> Verdict {
         let report = VirtualSwitch::verdict(&lab.switches);
         ensure(report.lost <= 2 * u64::from(victim == first) && report.twice <= 2, report)?;
     }
-    Ok(())
+
+    let (drained, before) = (deciding(lab).await?, VirtualSwitch::verdict(&lab.switches));
+    lab.switches.iter().for_each(|it| it.set_rate(500));
+    drain(lab, drained, node(lab, drained).await?).await?;
+    switch.answers(1_500).await?;
+    lab.switches.iter().for_each(|it| it.set_rate(0));
+    switch.settle(LONG).await?;
+    assert_ne!(deciding(lab).await?, drained);
+    let report = VirtualSwitch::verdict(&lab.switches);
+    Ok(ensure((report.lost, report.twice) == (before.lost, before.twice), report)?)
 }
 
 /// Returns the machine whose guest decides.

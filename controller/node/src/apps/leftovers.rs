@@ -23,7 +23,11 @@ pub(crate) async fn run(member: Member, registry: Arc<Registry>) {
     loop {
         feed.take();
         let due = log.consensus.read(|state| {
-            let is_unknown = |app: &&str| registry.apps.slots.iter().all(|slot| slot.name != *app);
+            // An agenda has a record too, under a name that no application can have.
+            let is_unknown = |app: &&str| {
+                baton_app::limits::is_name(app)
+                    && registry.apps.slots.iter().all(|slot| slot.name != *app)
+            };
             let apps =
                 BTreeSet::from_iter(state.recorded_apps().map(|(_, app)| app).filter(is_unknown));
             let own = || {
