@@ -188,6 +188,19 @@ async fn reset_move(lab: &Lab) -> Verdict {
         tokio::join!(place(lab, target), reset).0?;
         switch.answers(200).await?;
     }
+    // The invitation is sent before the source has a new connection.
+    for protocol in ["direct", "erc"] {
+        let target = others(lab, master(switch)?)[0];
+        let request = MigrateRequest {
+            candidates: vec![node(lab, target).await?],
+            protocol: protocol.to_owned(),
+            ..erc()
+        };
+        engine::with(move |engine| engine.network.reset(target, PEER_PORT)).await;
+        sleep(Duration::from_millis(10)).await;
+        assert_eq!(migrate(lab, master(switch)?, request).await?.state, "done");
+        switch.answers(200).await?;
+    }
     let report = VirtualSwitch::verdict([switch]);
     ensure(report.longest_gap_us < 1_000_000, report)?;
     answered_once(&lab.switches).await

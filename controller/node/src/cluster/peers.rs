@@ -352,7 +352,7 @@ async fn outbound(peers: Arc<Peers>, to: NodeId, mut messages: mpsc::Receiver<Ou
             || peers.consensus.status().members.get(&to).map(|member| member.address.clone());
         let address = address.or_else(member);
         if let Some(address) = address {
-            let mut was_open = false;
+            let (mut was_open, began) = (false, tokio::time::Instant::now());
             match stream_to(&peers, to, &address, &mut messages, &mut was_open).await {
                 Ok(()) => tracing::debug!(target: log_target::PEERS, %to, "stream to a node ended"),
                 Err(error) => {
@@ -364,6 +364,10 @@ async fn outbound(peers: Arc<Peers>, to: NodeId, mut messages: mpsc::Receiver<Ou
                 |state: &Ownership| Some(state.nodes().get(&to).filter(|it| it.is_up())?.boot);
             if was_open && let Some(boot) = peers.consensus.read(boot) {
                 peers.refusals.check(to, boot, &address, || peers.releases.of(to).is_some()).await;
+                // After a mere reset the next stream opens at once, and a move needs the messages that wait.
+                if began.elapsed() > RETRY_AFTER {
+                    continue;
+                }
             }
         }
         // Messages queued during the outage are stale.

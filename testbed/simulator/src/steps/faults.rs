@@ -107,7 +107,17 @@ impl Action {
     pub(super) async fn lose_some(&mut self) {
         self.displace_others();
         let one_in = self.random.between(4, 20);
-        self.damage_peers(Loss::OneIn(one_in)).await;
+        if self.random.one_in(2) {
+            return self.damage_peers(Loss::OneIn(one_in)).await;
+        }
+        // A full queue loses the packets of one connection in a burst, and then those of another.
+        let end = now() + self.lasts;
+        self.lab.book(self.machine, Effect::Impaired, now()..self.end_of_retransmissions());
+        while now() < end {
+            let peer = self.others[self.random.below(self.others.len())];
+            self.lasts = Duration::from_millis(self.random.between(100, 900)).min(end - now());
+            self.damage([(self.machine, peer)], None, Loss::All).await;
+        }
     }
 
     /// A node cannot tell a firewall from a process that has ended.
