@@ -80,11 +80,6 @@ impl Question {
         })))
     }
 
-    /// Returns the objects in one part of a switch's reply.
-    pub fn rows(reply: &MultipartReplyBody) -> Vec<String> {
-        Self::rows_for("", reply)
-    }
-
     /// Returns the answer to [`Self::Switches`].
     #[doc(hidden)]
     pub fn switches(all: impl Iterator<Item = (Dpid, Option<u64>, Vec<u64>)>) -> String {
@@ -96,11 +91,8 @@ impl Question {
         .to_string()
     }
 
-    /// As [`Self::rows`], with the cookies that `app` has given to its flows.
-    #[doc(hidden)]
-    pub fn rows_for(app: &str, reply: &MultipartReplyBody) -> Vec<String> {
-        let cookie =
-            |raw| tables::cookie::given_by(app, raw).filter(|given| *given > 0).unwrap_or(raw);
+    /// Returns the objects in one part of a switch's reply.
+    pub fn rows(reply: &MultipartReplyBody) -> Vec<String> {
         use MultipartReplyBody as Body;
         let seconds = |whole: u32, nanos: u32| f64::from(whole) + f64::from(nanos) / 1e9;
         let counted = |all: &[openflow::Counters]| -> Value {
@@ -111,7 +103,7 @@ impl Question {
         match reply {
             Body::Flow(all) => each(all, |it| {
                 json!({
-                    "table": it.table_id.0, "priority": it.priority, "cookie": cookie(it.cookie),
+                    "table": it.table_id.0, "priority": it.priority, "cookie": it.cookie,
                     "match": ofctl::fields(&it.fields).to_string(), "flow": ofctl::flow_stats(it).to_string(),
                     "packets": it.packet_count, "bytes": it.byte_count, "seconds": seconds(it.duration_sec, it.duration_nsec),
                 })

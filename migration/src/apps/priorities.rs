@@ -50,6 +50,13 @@ impl Priorities {
         tie
     }
 
+    /// Returns the priority that the application has written for a flow at the switch.
+    pub(crate) fn written(&self, priority: u16) -> u16 {
+        priority.saturating_sub(
+            (u64::from(priority) <= self.raised && !self.is_plain(priority.into())).into(),
+        )
+    }
+
     fn is_plain(&self, priority: u64) -> bool {
         self.plain.unbounded_shr(priority as u32) & 1 == 1
     }
@@ -64,7 +71,9 @@ mod tests {
         let mut priorities = Priorities::default();
         let place = |priority: &u16| {
             let mut flow = FlowMod::add().with_priority(*priority);
-            priorities.place(&mut [&mut flow]).is_none().then_some(flow.priority)
+            let is_clear = priorities.place(&mut [&mut flow]).is_none();
+            assert!(!is_clear || priorities.written(flow.priority) == *priority);
+            is_clear.then_some(flow.priority)
         };
         events.iter().map(place).collect()
     }

@@ -237,7 +237,8 @@ impl Apps {
                 .flatten()
                 .any(|it| it.number <= number || it.position == position),
         };
-        for (app, desk) in self.desks.iter_mut().enumerate() {
+        for app in 0..self.desks.len() {
+            let (priorities, desk) = (self.priorities(app), &mut self.desks[app]);
             while let Some(report) = desk.journal.next()
                 && !matches!(self.chain.presence(app), Presence::Out | Presence::Idle)
                 && !is_behind_packet(report.after)
@@ -245,7 +246,11 @@ impl Apps {
                 if self.chain.len() >= WINDOW.min(2 * self.window.size()) {
                     return false;
                 }
-                self.chain.push_due(app, report.event.clone(), Source::Report);
+                let mut event = report.event.clone();
+                if let Event::Removed(flow) = &mut event {
+                    flow.priority = priorities.written(flow.priority);
+                }
+                self.chain.push_due(app, event, Source::Report);
                 desk.journal.note_asked();
             }
         }

@@ -4,13 +4,15 @@ use super::Apps;
 use super::replies::Occasion;
 use crate::apps::AppNote;
 use crate::apps::errand::{Done, Errand, Proposal, Task};
+use crate::apps::priorities::Priorities;
 use crate::seat::cx::Cx;
 use crate::seat::{Body, HandOver, Io};
 use crate::{MigrationId, NodeId};
 use baton_app::{Question, limits};
 use openflow::framing::Frames;
-use openflow::{Dpid, Message, MultipartFlags, Role, Xid, ofctl};
+use openflow::{Dpid, Message, MultipartFlags, MultipartReplyBody, Role, Xid, ofctl};
 use std::time::Duration;
+use tables::cookie;
 
 /// An errand that waits for the switch's reply.
 #[derive(Clone, Debug)]
@@ -144,6 +146,8 @@ impl Apps {
         let Some(place) = self.errands.iter().position(|open| open.xid == xid) else {
             return false;
         };
+        let app = self.names.iter().position(|name| *name == self.errands[place].app);
+        let priorities = app.map(|app| self.priorities(app)).unwrap_or_default();
         let open = &mut self.errands[place];
         let result = match message {
             Message::BarrierReply => Ok("null".to_owned()),
@@ -152,7 +156,7 @@ impl Apps {
             }
             Message::Error(error) => Err(format!("it refused the request: {}", error.code)),
             Message::MultipartReply(reply) => {
-                Question::rows_for(&open.app, &reply.body)
+                Question::rows(&as_written(&open.app, priorities, &reply.body))
                     .iter()
                     .for_each(|row| open.rows.extend([",", row]));
                 let most =
@@ -176,4 +180,18 @@ impl Apps {
         }
         true
     }
+}
+
+/// Returns a reply in which the flows of `app` have the cookies and priorities that it has given them.
+fn as_written(app: &str, priorities: Priorities, reply: &MultipartReplyBody) -> MultipartReplyBody {
+    let mut reply = reply.clone();
+    if let MultipartReplyBody::Flow(flows) = &mut reply {
+        for flow in flows {
+            if let Some(given) = cookie::given_by(app, flow.cookie) {
+                flow.priority = priorities.written(flow.priority);
+                flow.cookie = if given > 0 { given } else { flow.cookie };
+            }
+        }
+    }
+    reply
 }

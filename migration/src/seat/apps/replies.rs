@@ -166,6 +166,11 @@ impl Apps {
         self.hurried.extend(ticks_soon.then_some(app));
     }
 
+    pub(super) fn priorities(&self, app: usize) -> Priorities {
+        let mark = self.desks[app].agenda.as_ref().and_then(|it| it.mark(PRIORITIES));
+        mark.map(|(raised, plain)| Priorities { raised, plain }).unwrap_or_default()
+    }
+
     /// Fills in what only the switch's owner knows: the priorities of flows, and the addresses of ports.
     pub(super) fn complete(
         &mut self,
@@ -191,10 +196,10 @@ impl Apps {
         if flows.is_empty() {
             return;
         }
+        let mut priorities = self.priorities(app);
         let agenda = self.desks[app].agenda.as_mut().filter(|_| cx.view.log.level >= Level::FIFTH);
         let before = agenda.as_ref().and_then(|it| it.mark(PRIORITIES));
-        let mut priorities =
-            before.map(|(raised, plain)| Priorities { raised, plain }).unwrap_or_default();
+
         if let Some(low) = priorities.place(&mut flows) {
             let why = format!(
                 "priority {low} is raised above Baton's table-miss flow, and ties with priority {}; use priorities from 1 on",
@@ -225,6 +230,22 @@ impl Apps {
                     let why = format!("a declared flow has the place of {}", ofctl::flow(flow));
                     cx.out.report(SeatEvent::AppFailed(app, &why));
                     continue;
+                }
+                Message::FlowMod(flow)
+                    if flow.command == FlowModCommand::Add
+                        && self.priorities(app).written(flow.priority) < flow.priority =>
+                {
+                    let mut declared = occasion.tables.target().flows.iter();
+                    if let Some(other) = declared.find(|it| {
+                        (it.spec.table_id, it.spec.priority) == (flow.table_id, flow.priority)
+                    }) {
+                        let why = format!(
+                            "priority {} is raised, and ties with the declared flow {}; use priorities from 1 on",
+                            flow.priority - 1,
+                            other.name
+                        );
+                        cx.out.report(SeatEvent::AppFailed(app, &why));
+                    }
                 }
                 Message::GroupMod(_) | Message::MeterMod(_) | Message::PortMod(_) => {
                     self.last_numbered = Some(app)
