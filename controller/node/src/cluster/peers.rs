@@ -91,6 +91,8 @@ const KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// With more other nodes than these, a node sends each of them less.
 const FEW_PEERS: usize = 8;
 const RETRY_AFTER: Duration = Duration::from_millis(200);
+/// Time in which the messages that have waited for a new stream arrive.
+const CATCH_UP: Duration = Duration::from_millis(50);
 const LARGE_PAYLOAD: usize = 16 << 10;
 
 impl baton_sessions::Peers for Peers {
@@ -217,9 +219,14 @@ impl Peers {
                 running.filter(|(_, it)| it.source == node && it.candidates.contains(&self.me));
             Vec::from_iter(inbound.map(|(id, it)| (*id, it.dpid)))
         });
-        for (id, dpid) in moves {
-            drop(self.registry.post(dpid, Command::Reconnected(id)));
-        }
+        let registry = Arc::clone(&self.registry);
+        let tell = async move {
+            tokio::time::sleep(CATCH_UP).await;
+            for (id, dpid) in moves {
+                drop(registry.post(dpid, Command::Reconnected(id)));
+            }
+        };
+        self.runtime.spawn(self.consensus.tasks().named("news of a new stream", tell));
     }
 
     fn link(&self, to: NodeId) -> mpsc::Sender<Outgoing> {

@@ -50,7 +50,7 @@ impl Action {
             tokio::task::spawn_local(async move {
                 let max_delay = engine::with(|engine| engine.network.max_delay).await;
                 sleep((2 * (SYNC_TIME + max_delay)).mul_f64(share)).await;
-                say(format_args!("the connections of {machine} are reset"));
+                say(format_args!("STEP is interrupted: the connections of {machine} are reset"));
                 engine::with(move |engine| engine.network.reset(machine, PEER_PORT)).await;
             });
         }
