@@ -26,7 +26,15 @@ from statistics import median
 
 import lab
 from demos.site import paced, raw, spawn
-from harness import LONG_LEASES, await_newest_level, kill, lost, ofctl, reconnect_quickly, sh
+from harness import (
+    LONG_LEASES,
+    await_newest_level,
+    kill,
+    lost,
+    ofctl,
+    reconnect_quickly,
+    sh,
+)
 from lab import plugin, wait_until
 from mininet.net import Mininet
 from mininet.node import OVSSwitch, RemoteController

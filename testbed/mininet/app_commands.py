@@ -18,7 +18,15 @@ from pathlib import Path
 import sandbox
 from app_examples import state
 from baton import wait_until
-from harness import LONG_LEASES, add_bridge, await_newest_level, kill, lost, ofctl, reconnect_quickly
+from harness import (
+    LONG_LEASES,
+    add_bridge,
+    await_newest_level,
+    kill,
+    lost,
+    ofctl,
+    reconnect_quickly,
+)
 
 from apps import ROOT, network, owner_of
 
