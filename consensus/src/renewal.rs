@@ -24,6 +24,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         core,
         stream: None,
         echo: None,
+        first_answer: Instant::now(),
         hint: None,
         campaigned: None,
         quick_tries: 0,
@@ -52,6 +53,8 @@ struct Renewer {
     stream: Option<RequestStream>,
     /// Stamp of the last answer, and the leadership that gave it.
     echo: Option<(LeaderId, u64)>,
+    /// When that leadership first answered.
+    first_answer: Instant,
     /// Leader that another node named.
     hint: Option<NodeId>,
     /// The last leader whose process ended, and when this node campaigned to replace it.
@@ -105,7 +108,6 @@ impl Renewer {
         if !self.core.may_ask_for_lease() || self.is_stuck() {
             return period;
         }
-        let had_echo = self.echo.is_some();
         let sent = Instant::now();
         match timeout(period.max(ANSWER_TIMEOUT), self.request(leader)).await {
             Ok(Ok(Renewed::Granted { leader, stamp, remaining_ns, committed })) => {
@@ -115,14 +117,23 @@ impl Renewer {
                 if sent.elapsed() > period {
                     self.core.metrics.renewals_missed.add_one();
                 }
+                let is_first = self.echo.is_none_or(|(by, _)| by != leader);
+                if is_first {
+                    self.first_answer = Instant::now();
+                }
                 (self.echo, self.quick_tries) = (Some((leader, stamp)), QUICK_TRIES);
                 // While the lease is valid, this node cannot have been declared dead, so it need not wait for the log.
                 if self.core.lease.is_valid() || self.catches_up(committed).await {
                     self.core.lease.extend(sent + Duration::from_nanos(remaining_ns));
                 }
                 self.note_lease();
-                // The first answer only brings a stamp to echo.
-                if had_echo { period.saturating_sub(sent.elapsed()) } else { Duration::ZERO }
+                // A new leader grants nothing until its first entry is applied and a majority has echoed a stamp. The pauses double.
+                let pause = period.saturating_sub(sent.elapsed());
+                if is_first || remaining_ns == 0 {
+                    pause.min(self.first_answer.elapsed())
+                } else {
+                    pause
+                }
             }
             Ok(Ok(Renewed::NotLeader(hint))) => {
                 self.hint = hint.filter(|&hint| hint != leader);

@@ -23,6 +23,8 @@ pub(crate) enum Script {
     MovedFlood,
     /// An isolated owner falls silent within its lease, and takes nothing back
     IsolatedOwner,
+    /// After the leader has frozen, the other nodes answer again as soon as the election is over
+    FrozenLeader,
     /// After all nodes have restarted, a switch that cannot reach its owner is served within 5 s
     ColdStart,
     /// Moves and drains avoid a node that stalls
@@ -57,6 +59,7 @@ impl Script {
             Self::Flood => flood(&*start(2, BOUNDED).await?).await,
             Self::MovedFlood => moved_flood(&*start(1, BOUNDED).await?).await,
             Self::IsolatedOwner => isolated_owner(&*start(1, "").await?).await,
+            Self::FrozenLeader => frozen_leader(&*start(1, "").await?).await,
             Self::ColdStart => cold_start(&*start(1, "").await?).await,
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
@@ -107,6 +110,20 @@ async fn cold_start(lab: &Lab) -> Verdict {
     switch.answers(1).await?;
     let waited = now() - since;
     Ok(ensure(waited < crate::checks::MAX_OUTAGE, format!("served after {waited:.3?}"))?)
+}
+
+async fn frozen_leader(lab: &Lab) -> Verdict {
+    let (switch, frozen) = (&lab.switches[0], leader(&lab.whole().await?));
+    place(lab, others(lab, frozen)[0]).await?;
+    switch.set_rate(500);
+    switch.answers(250).await?;
+    engine::with(move |engine| engine.machine(frozen).freezes += 1).await;
+    let timing = consensus::Timing::default();
+    let waited =
+        timing.lease + Duration::from_micros(switch.recovery_us(now() + timing.lease).await?);
+    // The election and the first renewals take only their messages.
+    let limit = timing.election_min + Duration::from_millis(15);
+    Ok(ensure(waited < limit, format!("answered again after {waited:.3?}"))?)
 }
 
 async fn isolated_owner(lab: &Lab) -> Verdict {

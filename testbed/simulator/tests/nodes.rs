@@ -151,6 +151,11 @@ fn an_isolated_owner_falls_silent_within_its_lease_and_takes_nothing_back() {
 }
 
 #[test]
+fn leases_return_right_after_an_election() {
+    assert!(simulator("script frozen-leader").starts_with("passed"));
+}
+
+#[test]
 fn a_cold_start_does_not_wait_long_for_an_owner_that_is_cut_off() {
     assert!(simulator("script cold-start").starts_with("passed"));
 }
