@@ -11,6 +11,7 @@ use tracing::{Event, Subscriber};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
+#[derive(Clone)]
 pub(crate) struct Journal {
     pub(crate) violations: Vec<String>,
     /// The gaps in delivery that nodes have reported, each with its switch.

@@ -101,10 +101,11 @@ fn execute(command: Command) -> Result<bool, Box<dyn Error>> {
             let _disks = enter_temporary_folder()?;
             journal::start(timeline);
             let failure = name.run(seed).err();
-            let journal = journal::JOURNAL.lock();
-            let wrong = [journal.violations.clone(), Vec::from_iter(failure)].concat();
+            // A print to a closed pipe panics, and the hook of that takes the lock.
+            let journal = journal::JOURNAL.lock().clone();
+            let wrong = [journal.violations, Vec::from_iter(failure)].concat();
             println!("{}", if wrong.is_empty() { "passed".to_owned() } else { wrong.join("\n") });
-            println!("commands    {}", Vec::from_iter(journal.commands.clone()).join(" "));
+            println!("commands    {}", Vec::from_iter(journal.commands).join(" "));
             Ok(wrong.is_empty())
         }
         Command::Ranking { seed, random } => {
