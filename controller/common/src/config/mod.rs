@@ -557,7 +557,13 @@ impl TryFrom<&file::LimitsSection> for Limits {
             },
             packet_memory_bytes: match section.packet_memory_bytes {
                 0 => None,
-                bytes => Some(within("limits.packet_memory_bytes", bytes, 1 << 20, 1 << 40)?),
+                bytes if (1 << 20..=1 << 40).contains(&bytes) => Some(bytes),
+                bytes => {
+                    let problem = format!(
+                        "must be 1 MiB to 1 TiB in bytes, or 0 to follow the node's memory, not {bytes}"
+                    );
+                    return Err(ConfigError::new("limits.packet_memory_bytes", problem));
+                }
             },
             inbound_migrations: within(
                 "limits.inbound_migrations",
