@@ -160,6 +160,9 @@ def gym() -> None:
         check_env(env, skip_render_check=True)
         env.reset(seed=1)
         assert sum(env.step(0)[1] for _ in range(9)) < 2 * agent["total"] < 0
+    with agent["Environment"]({"topology": "ring,3", "duration": "3s", "faults": [{"at": "1500ms", "kill": it} for it in (1, 2)]}) as env:
+        env.reset(seed=1)
+        assert env.step(0)[1] < -1, "the last step of a dead cluster has the worst reward"
 
 
 def idle(tries="20"):

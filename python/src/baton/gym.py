@@ -5,6 +5,7 @@ An episode is one run of `baton experiment`. Its policy passes each call on to t
 
 from __future__ import annotations
 
+import csv
 import json
 import select
 import socket
@@ -88,7 +89,7 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
         return self._observation(), self._info()
 
     def step(self, action: int | np.integer[Any]) -> tuple[dict[str, Any], float, bool, bool, dict[str, Any]]:
-        """Makes a move. The step that reaches the end of the run is truncated, and has no reward."""
+        """Makes a move. The step that reaches the end of the run is truncated."""
         if not self._link:
             raise gymnasium.error.ResetNeeded("no run is under way; call reset()")
         if not self.action_space.contains(action):
@@ -97,7 +98,8 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
         move = {f"s{switch + 1}": node + 1} if node + 1 in self._view["nodes"] else {}
         self._link.sendall(json.dumps(move).encode() + b"\n")
         before_s, goes_on = self._view["time_s"], self._advance()
-        return self._observation(), self._reward(before_s) if goes_on else 0.0, False, not goes_on, self._info()
+        reward = self._reward(before_s) if goes_on else self._last_reward(before_s)
+        return self._observation(), reward, False, not goes_on, self._info()
 
     def close(self) -> None:
         """Ends the run, and deletes its files."""
@@ -132,6 +134,17 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
                 total += load * (self._view["time_s"] - before_s if response_ms is None else response_ms / 1000)
                 weights += load
         return -total / weights if weights else 0.0
+
+    def _last_reward(self, before_s: float) -> float:
+        """No call follows the last step, so this reads the results. A lost packet-in waits for the whole step."""
+        with (self._folder / "results" / "timeline.csv").open() as file:
+            periods = [(float(it["time_s"]) + float(it["period_s"]), it) for it in csv.DictReader(file)]
+        step_s, total, packets = periods[-1][0] - before_s, 0.0, 0.0
+        for row in (row for end_s, row in periods if round(end_s, 6) > before_s):
+            count = float(row["packet_ins_per_s"]) * float(row["period_s"])
+            total += count * (float(row["response_mean_ms"]) / 1000 if row["response_mean_ms"] else step_s)
+            packets += count
+        return -total / packets if packets else 0.0
 
     def _info(self) -> dict[str, Any]:
         return {"time_s": self._view["time_s"], "nodes": [it - 1 for it in self._view["nodes"]]}
