@@ -1,7 +1,7 @@
 //! Clusters on one machine: what `baton experiment` and Baton's own testbed run on.
 //!
 //! ```text
-//!   topology ──> experiment ──> harness: nodes, switches, proxies, oracle ──> stats, spreadsheet, figure
+//!   topology ──> experiment ──> runner ──> harness: nodes, switches, proxies, oracle ──> stats, spreadsheet, figure
 //! ```
 
 mod compat;
@@ -10,6 +10,8 @@ pub mod experiment;
 pub mod figure;
 pub mod harness;
 pub mod preparation;
+#[doc(hidden)]
+pub mod runner;
 pub mod scaler;
 pub mod spreadsheet;
 pub mod stats;

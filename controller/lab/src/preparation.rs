@@ -25,7 +25,23 @@ pub struct Preparation {
     pub target: u64,
 }
 
+/// The reason of moves that only bring the roles about which a protocol needs.
+pub(crate) const REASON: &str = "experiment: preparation";
+
 impl Roles {
+    /// Returns the roles that the log gives the connected nodes.
+    pub(crate) fn of(
+        owner: u64,
+        connected: impl Iterator<Item = u64>,
+        is_equal: impl Fn(u64) -> bool,
+    ) -> Self {
+        let role = |node| match is_equal(node) {
+            true => (node, Role::Equal),
+            false => (node, if node == owner { Role::Master } else { Role::Slave }),
+        };
+        Self { owner, by_node: connected.map(role).collect() }
+    }
+
     /// Returns the nodes that `protocol` can move the switch to.
     pub fn targets(&self, protocol: &str) -> Vec<u64> {
         let wanted = if needs_equal_target(protocol) { Role::Equal } else { Role::Slave };

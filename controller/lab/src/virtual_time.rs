@@ -21,6 +21,11 @@ pub trait Medium {
     /// Returns the time from a node's proposal until it is applied.
     fn commit_us(&self, by: NodeId) -> u64;
 
+    /// Returns the time from a winner's last step until the migration is over.
+    fn finish_us(&self, winner: NodeId) -> u64 {
+        self.commit_us(winner)
+    }
+
     /// Returns whether a candidate is in step from the start.
     fn is_standby(&self, _node: NodeId) -> bool {
         true
@@ -276,7 +281,9 @@ impl World {
             Action::CutFlow => self.request(medium, node, Request::Cut),
             Action::Tell { to, message } => self.tell(medium, node, to, message),
             Action::Propose(proposal) => {
-                let at = self.now + medium.commit_us(node);
+                let is_last = proposal == Proposal::Finish;
+                let at = self.now
+                    + if is_last { medium.finish_us(node) } else { medium.commit_us(node) };
                 self.push(at, Place::Node(node), Arrival::Proposal(node, proposal));
             }
             Action::Gate(order) => medium.gate(node, order),

@@ -4,15 +4,19 @@ use testbed::bench::environment::Environment;
 use testbed::bench::handover::{Cell, Conditions, Delays, Outcome, Request, figure, run, table};
 use testbed::bench::load::{self, Mode, Plan, Shape, Version};
 
-/// A dozen moves, a half of them without delays, under 500 packet-ins a second.
+/// A dozen moves, a half of them without delays, under 500 packet-ins a second. One more needs other roles first.
 fn request() -> Request {
     let cell = |delays| {
         let conditions = Conditions { delays, rate: 500, ..Conditions::default() };
         Cell { study: "own", protocol: Protocol::Erc, conditions }
     };
     Request {
-        cells: vec![cell(DELAYS), cell(Delays::default())],
-        migrations: vec![6, 6],
+        cells: vec![
+            cell(DELAYS),
+            cell(Delays::default()),
+            Cell { protocol: Protocol::ErcE2sS2e, ..cell(Delays::default()) },
+        ],
+        migrations: vec![6, 6, 1],
         seed: 1,
         baton: None,
         place: None,
@@ -31,10 +35,10 @@ async fn a_tiny_bench_loses_nothing_and_no_hop_escapes_its_delay() {
     admit_alone().await;
     let outcome: Outcome = run(&request(), |_| ()).await.unwrap();
     assert!(outcome.is_good(), "{}", table::verdict(&outcome));
-    assert_eq!((outcome.migrations, outcome.failed), (12, 0));
+    assert_eq!((outcome.migrations, outcome.failed), (13, 0));
     assert!(outcome.answered > 100, "{}", outcome.answered);
 
-    let [delayed, rest] = &outcome.cells[..] else { panic!("two cells were asked for") };
+    let [delayed, rest, _] = &outcome.cells[..] else { panic!("three cells were asked for") };
     // 2 dS + 3 dT + 3 dW, the hops of the table: none can be faster than its delay.
     let least = *delayed.totals_us.iter().min().unwrap();
     assert!(least >= 27_000, "a message was not delayed: {least} us");

@@ -4,6 +4,7 @@ use super::file::within;
 use super::values::{Time, Word};
 use crate::topology::{MAX_DELAY, Quality};
 use crate::units;
+use migration::ownership::StandbyLimit;
 use serde::Deserialize;
 use std::time::Duration;
 
@@ -69,11 +70,6 @@ impl Links {
 }
 
 /// Reads the number of standbys.
-pub(super) fn standbys(word: &str) -> Result<usize, String> {
-    match word {
-        "1" => Ok(1),
-        "2" => Ok(2),
-        "all" => Ok(usize::MAX),
-        _ => Err(format!("standbys must be 1, 2 or all, not {word:?}")),
-    }
+pub(super) fn standbys(word: &str) -> Result<StandbyLimit, String> {
+    word.parse().map_err(|_| format!("standbys must be 1, 2 or all, not {word:?}"))
 }

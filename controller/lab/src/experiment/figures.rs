@@ -152,8 +152,12 @@ fn sweeps(experiment: &Experiment, summaries: &[CaseSummary]) -> Vec<Spec> {
 }
 
 fn sweep(key: &str, measure: &Measure, cases: &[(&Case, &CaseSummary)]) -> Option<Spec> {
-    let mut lines =
-        Lines { x_label: key.to_owned(), y_label: measure.title.to_owned(), ..Lines::default() };
+    let unit = if matches!(key, "rate" | "load.rate" | "capacity") { ", packet-ins/s" } else { "" };
+    let mut lines = Lines {
+        x_label: format!("{key}{unit}"),
+        y_label: measure.title.to_owned(),
+        ..Lines::default()
+    };
     for (case, summary) in cases {
         let text = &summary.swept[key];
         let Some(estimate) = estimate(summary, measure).filter(|_| !text.is_empty()) else {

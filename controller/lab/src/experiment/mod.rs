@@ -5,7 +5,7 @@
 //!                                                └─> simulation: virtual time ─┘
 //! ```
 //!
-//! All cases of a repetition begin with the same owners and leader, meet the same packet-ins, targets and slow-downs, and run in an
+//! All cases of a repetition begin with the same owners, standbys and leader, meet the same packet-ins, targets and slow-downs, and run in an
 //! order that the seed shuffles.
 
 mod case;

@@ -55,7 +55,7 @@ pub(super) struct RunRow {
     pub(super) nodes: f64,
     pub(super) cost_messages: u64,
     pub(super) cost_pause_ms: f64,
-    verdict: String,
+    pub(super) verdict: String,
     doubts: String,
     swept: BTreeMap<String, String>,
     response_p95_ms: Option<f64>,

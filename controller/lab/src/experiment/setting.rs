@@ -6,7 +6,7 @@ use super::load::{Arrivals, Load, Rates};
 use super::values::Time;
 use crate::topology::Network;
 use migration::delivery::Delivery;
-use migration::ownership::Rule;
+use migration::ownership::{Rule, StandbyLimit};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -40,7 +40,7 @@ pub struct Setting {
     pub(super) backlog: Backlog,
     pub(super) rule: Rule,
     /// Those of each switch, unless it is the default.
-    pub(super) standbys: Option<usize>,
+    pub(super) standbys: Option<StandbyLimit>,
     pub(super) tls: bool,
     /// The hosts that each switch has learnt, which are the state that a move carries.
     pub(super) hosts: u64,
@@ -118,6 +118,20 @@ impl Setting {
 
     pub(super) fn nodes(&self) -> std::ops::RangeInclusive<u64> {
         1..=self.network.nodes.len() as u64
+    }
+
+    /// Returns the nodes that always run, from `first` on and around.
+    pub(super) fn nodes_from(&self, first: u64) -> impl Iterator<Item = u64> {
+        (first..=self.min_nodes as u64).chain(1..first)
+    }
+
+    /// Returns the standbys with which the switches of an owner begin. The cluster replaces some if that evens out its nodes.
+    pub(super) fn first_standbys(&self, owner: u64) -> impl Iterator<Item = u64> {
+        self.nodes_from(owner).skip(1).take(match self.standbys.unwrap_or_default() {
+            StandbyLimit::One => 1,
+            StandbyLimit::Two => 2,
+            StandbyLimit::All => usize::MAX,
+        })
     }
 
     /// Returns that of the first three nodes under which commits are quickest. Those always run.

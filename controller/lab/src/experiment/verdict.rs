@@ -20,6 +20,8 @@ const MAX_STARVED: f64 = 0.25;
 const MAX_EXCESS: (f64, f64) = (1.5, 20.0);
 /// The share of a run for which its last packet-ins may wait, if that is more than a second.
 const MAX_BACKLOG: f64 = 0.1;
+/// A wait that no failover to a more distant node explains.
+const LONG_WAIT_MS: f64 = 500.0;
 /// Samples for a 95th and for a 99th percentile.
 const MIN_MIGRATIONS: usize = 20;
 const MIN_PACKET_INS: u64 = 100;
@@ -48,9 +50,12 @@ pub(super) fn doubts(
         .filter(|(took, predicted)| *took > predicted * MAX_EXCESS.0 + MAX_EXCESS.1);
     let measures_moves = matches!(case.policy, Policy::RoundRobin(..));
     let has_losses = lost > 0 || repeated > 0 && setting.faults.is_empty();
-    let last = by_period(timeline).last().unwrap_or_default();
-    let waits_ms = last.iter().filter_map(|it| it.response_p99_ms).fold(0.0, f64::max);
-    let is_unsettled = waits_ms > 1e3 * (run.length_s * MAX_BACKLOG).max(1.0);
+    let slowest =
+        |rows: &[PeriodRow]| rows.iter().filter_map(|it| it.response_p99_ms).fold(0.0, f64::max);
+    let periods_ms = Vec::from_iter(by_period(timeline).map(slowest));
+    let waits_ms = periods_ms.last().copied().unwrap_or_default();
+    let is_unsettled =
+        waits_ms > 1e3 * (run.length_s * MAX_BACKLOG).max(1.0) || keeps_growing(&periods_ms);
     let all = [
         ("interrupted", (!run.complete).then(|| format!("it has only {} s", run.length_s))),
         ("starved", (load_lag_ms > MAX_LAG_MS).then(|| format!("this machine fell up to {load_lag_ms:.0} ms behind the load"))),
@@ -65,6 +70,13 @@ pub(super) fn doubts(
         ("unsettled", is_unsettled.then(|| format!("its last packet-ins waited {waits_ms:.0} ms, so its response times grow with its duration"))),
     ];
     all.into_iter().filter_map(|(word, why)| Some(Doubt { word, why: why? })).collect()
+}
+
+/// Returns whether all waits of the last quarter are long, and well above those of the first half.
+fn keeps_growing(waits_ms: &[f64]) -> bool {
+    let earlier_ms = waits_ms[..waits_ms.len() / 2].iter().copied().fold(0.0, f64::max);
+    let is_longer = |it: &f64| *it > LONG_WAIT_MS.max(1.25 * earlier_ms);
+    waits_ms.len() >= 4 && waits_ms[waits_ms.len() * 3 / 4..].iter().all(is_longer)
 }
 
 /// Returns the verdict on runs with these doubts.

@@ -80,7 +80,13 @@ fn draw(lines: &Lines, columns: i32, canvas: &Area<'_>) -> Drawn {
     for &(curve, at, estimate) in &lines.estimates {
         let ends = estimate.ends().map(|end| (at, end.max(y.low)));
         chart.plotting_area().draw(&PathElement::new(ends, shade(curve).stroke_width(2)))?;
-        chart.plotting_area().draw(&Circle::new((at, estimate.value), 8, shade(curve).filled()))?;
+        // A grey ring leaves a black dot at the same place visible.
+        let (radius, style) = if curve < DASHES.len() {
+            (8, shade(curve).filled())
+        } else {
+            (13, shade(curve).stroke_width(3))
+        };
+        chart.plotting_area().draw(&Circle::new((at, estimate.value), radius, style))?;
     }
     for (curve, series) in (0..).zip(&lines.series) {
         let style = shade(curve as usize).stroke_width(5);

@@ -102,6 +102,12 @@ impl Network {
         &self.guesses
     }
 
+    /// Returns whether some path depends on the delay that a link of unknown length gets.
+    pub(crate) fn has_unknown_lengths(&self) -> bool {
+        let delays = |ms| Paths::of(&self.topology, Duration::from_millis(ms)).delays;
+        delays(0) != delays(1)
+    }
+
     /// Returns the mean and the longest delay from a switch to its nearest node.
     pub fn delays_to_nearest(&self) -> [Duration; 2] {
         let nearest = |at| {

@@ -2,7 +2,7 @@
 
 use super::cell::Cell;
 use super::draw::Draw;
-use super::runner::{DPID, Runner};
+use super::measure::{Bench, DPID};
 use crate::harness::{Failure, LONG, SwitchState};
 use serde::Serialize;
 use std::fmt;
@@ -35,7 +35,7 @@ impl fmt::Display for Crashes {
     }
 }
 
-impl Runner {
+impl Bench {
     /// Kills the owner at a random point of a hand-over, and records the result.
     pub(super) async fn crash(
         &mut self,
@@ -44,30 +44,30 @@ impl Runner {
         seed: u64,
         book: &mut Crashes,
     ) -> Result<(), Failure> {
-        let seen = self.lab.cluster.switch(DPID).await?;
+        let seen = self.runner.cluster.switch(DPID).await?;
         let owner = seen.owner.ok_or_else(|| Failure("the switch has no owner".to_owned()))?;
-        let others: Vec<u64> = self.lab.cluster.ids().filter(|&node| node != owner).collect();
+        let others: Vec<u64> = self.runner.cluster.ids().filter(|&node| node != owner).collect();
         let draw = Draw::of(seed, number, &cell.conditions, &others);
         let (protocol, rule) = (cell.protocol.name(), &cell.conditions.rule);
-        self.set_rate(cell.conditions.rate);
+        self.runner.switches.set_rate(cell.conditions.rate);
         self.answers(20, cell.conditions.rate).await?;
         let point = Duration::from_millis(40).mul_f64(Seeded::of(seed, &[POINT, number]).unit());
         let kill = async {
             sleep(point).await;
-            self.lab.cluster.kill_at_once(owner)
+            self.runner.cluster.kill_at_once(owner)
         };
         let (moved, killed) = tokio::join!(self.move_to(&draw.candidates, protocol, rule), kill);
         killed?;
         // Waits for the process's end, too.
-        self.lab.cluster.kill(owner).await?;
+        self.runner.cluster.kill(owner).await?;
         book.killed += 1;
         *(if moved.is_ok() { &mut book.done } else { &mut book.not_done }) += 1;
         let is_new = |state: &SwitchState| state.owner.is_some_and(|next| next != owner);
-        self.lab.cluster.wait_for_switch(DPID, "at a live owner", LONG, is_new).await?;
+        self.runner.cluster.wait_for_switch(DPID, "at a live owner", LONG, is_new).await?;
         self.answers(20, cell.conditions.rate).await?;
-        self.lab.cluster.run(owner)?;
-        self.lab.cluster.healthy().await?;
-        self.settled().await?;
+        self.runner.cluster.run(owner)?;
+        self.runner.cluster.healthy().await?;
+        self.runner.cluster.connected(DPID).await?;
         let trouble = self.count_anomalies(cell).await;
         book.lost += trouble.lost;
         book.twice += trouble.twice;

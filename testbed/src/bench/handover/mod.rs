@@ -3,7 +3,7 @@
 //! ```text
 //!   study ──> cells ──> plan: batches, each a cluster; in each, every hand-over of every cell, shuffled
 //!                         |
-//!                       runner: one cluster, one switch under load, receivers with delays, the oracle
+//!                       measure: each hand-over with its delays, on the experiments' runner
 //!                         |
 //!                       samples ──> summaries, savings, cost beyond processing ──> table, JSON, figures
 //! ```
@@ -11,20 +11,18 @@
 //! The hand-overs of a batch are shuffled by a seed, so drift affects all cells alike. Cells, plans, statistics, tables and
 //! figures use no clock or socket.
 
-mod bridge;
 pub mod cell;
 mod crash;
 pub mod draw;
 pub mod figure;
 pub mod floor;
+mod measure;
 pub mod outcome;
 pub mod plan;
 pub mod run;
-mod runner;
 pub mod sample;
 pub mod study;
 pub mod table;
-mod traffic;
 mod virtual_time;
 
 pub use baton_lab::preparation;

@@ -2,9 +2,9 @@
 
 use super::cell::Cell;
 use super::crash::Crashes;
+use super::measure::Bench;
 use super::outcome::{Measured, Outcome, compare};
 use super::plan::{Batch, batches};
-use super::runner::Runner;
 use super::sample::{Anomalies, Sample};
 use super::study::is_sound;
 use super::virtual_time;
@@ -95,15 +95,15 @@ async fn run_batch(
     totals: &mut Totals,
     say: impl Fn(String),
 ) -> Result<(), Failure> {
-    let mut runner = Runner::start(batch, request).await?;
+    let mut bench = Bench::start(batch, request).await?;
     let mut failed_in_a_row = 0;
     for (done, turn) in batch.turns.iter().enumerate() {
         let cell = &request.cells[turn.cell];
-        let result = runner.measure(cell, turn.number).await;
-        runner.lab.cluster.check_alive()?;
+        let result = bench.measure(cell, turn.number).await;
+        bench.runner.cluster.check_alive()?;
         *totals.protocols.entry(cell.protocol.name()).or_default() += result.trouble;
         if is_sound(cell.protocol) && !result.trouble.is_none() {
-            say(format!("{} {}: {}", cell.protocol, turn.number, runner.describe(&result.trouble)));
+            say(format!("{} {}: {}", cell.protocol, turn.number, bench.describe(&result.trouble)));
         }
         let tried = &mut totals.tried[turn.cell];
         match result.sample {
@@ -126,8 +126,8 @@ async fn run_batch(
             say(format!("  {} of {}", done + 1, batch.turns.len()));
         }
     }
-    totals.answered += runner.tally().answered;
-    *totals.errors_us.get_or_insert_with(oracle::histogram) += runner.errors_us();
+    totals.answered += bench.tally().answered;
+    *totals.errors_us.get_or_insert_with(oracle::histogram) += bench.errors_us();
     Ok(())
 }
 
@@ -137,12 +137,12 @@ async fn run_crashes(
     totals: &mut Totals,
 ) -> Result<(), Failure> {
     let Some((batch, cell)) = batches.first().zip(request.cells.first()) else { return Ok(()) };
-    let mut runner = Runner::start(batch, request).await?;
+    let mut bench = Bench::start(batch, request).await?;
     let mut crashes = Crashes::default();
     for number in 0..request.crashes {
-        runner.crash(cell, number, request.seed, &mut crashes).await?;
+        bench.crash(cell, number, request.seed, &mut crashes).await?;
     }
-    totals.answered += runner.tally().answered;
+    totals.answered += bench.tally().answered;
     totals.crashes = Some(crashes);
     Ok(())
 }

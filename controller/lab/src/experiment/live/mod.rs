@@ -1,10 +1,9 @@
 //! One run on real nodes: a cluster of its own, its switches, and the measured time.
 
-mod bridges;
 mod moves;
 mod start;
-mod switches;
 
+use super::conditions::Backlog;
 use super::faults::{self, Change, Need, Schedule};
 use super::function::Function;
 use super::load::Arrivals;
@@ -12,17 +11,15 @@ use super::observed::{Ending, Observed, keep_slowest};
 use super::{Kind, Policy, Program, Run, Setting};
 use crate::harness::proxy::Mode;
 use crate::harness::{Cluster, Context, Distances, Failure, PortBlock, Process, Proxy};
+use crate::preparation;
+use crate::runner::{Admin, Runner, Switches};
 use baton_pki::utc::unix_ms;
 use baton_proto::admin::Migration;
-use moves::Admin;
-use rustls::ClientConfig;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
-use switches::Switches;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -31,12 +28,11 @@ struct Lab {
     policy: Option<Program>,
     programs: Vec<Program>,
     function: Option<Function>,
-    switches: Switches,
-    cluster: Cluster,
+    runner: Runner,
     distances: Distances,
     history: PathBuf,
-    /// The operator's credentials.
-    tls: Option<Arc<ClientConfig>>,
+    /// The nodes that have a fault.
+    struck: watch::Sender<Vec<u64>>,
     /// The last migration before the policy began.
     earlier: Option<u64>,
     _proxies: Vec<Vec<Proxy>>,
@@ -72,8 +68,8 @@ pub(super) async fn run(
         lab = Lab::start(setting, run, kind, logs) => lab?,
     };
     let observed = lab.measure(setting, run, stop, progress).await;
-    for node in lab.cluster.ids() {
-        fs::copy(lab.cluster.log(node), logs.join(format!("node{node}.log")))
+    for node in lab.runner.cluster.ids() {
+        fs::copy(lab.runner.cluster.log(node), logs.join(format!("node{node}.log")))
             .context(logs.display())?;
     }
     observed.map(Some)
@@ -89,7 +85,8 @@ impl Lab {
     ) -> Result<Observed, Failure> {
         let mut admin = self.admin(setting);
         let (leaders, waits) = (vec![(Duration::ZERO, admin.leader().await?)], self.waits());
-        let Self { policy, programs, function, switches, cluster, distances, .. } = self;
+        let Self { policy, programs, function, runner, distances, struck, .. } = self;
+        let Runner { switches, cluster, .. } = runner;
         let (offsets, began, mut schedule) =
             (switches.begin(), Instant::now(), Schedule::new(setting));
         let observed =
@@ -110,12 +107,16 @@ impl Lab {
                 while let Some((node, change)) =
                     schedule.next(began.elapsed(), leader, Some(shared.need.get()))
                 {
+                    struck.send_replace(
+                        setting.nodes().filter(|it| schedule.fault_of(*it).is_some()).collect(),
+                    );
                     carry_out(cluster, &schedule, node, change).await?;
                 }
                 cluster.check_alive()?;
                 programs.iter_mut().chain(policy.as_mut()).try_for_each(Program::check)?;
                 progress(began.elapsed());
-                sleep(FAULT_INTERVAL).await;
+                let due = schedule.times().filter_map(|at| at.checked_sub(began.elapsed())).min();
+                sleep(due.unwrap_or(FAULT_INTERVAL).min(FAULT_INTERVAL)).await;
             }
         };
         let ending = tokio::select! {
@@ -135,7 +136,7 @@ impl Lab {
             self.await_answers().await;
             sleep(AFTERMATH).await;
         }
-        let ledgers = self.switches.take_ledgers().into_iter().zip(offsets).collect();
+        let ledgers = self.runner.switches.take_ledgers().into_iter().zip(offsets).collect();
         let (migrations, mut slowest, mut warnings) = (self.migrations()?, Vec::new(), Vec::new());
         let mut records = migrations.clone();
         keep_slowest(&mut records, |it| it);
@@ -165,15 +166,17 @@ impl Lab {
     }
 
     fn waits(&self) -> BTreeMap<PathBuf, Duration> {
-        self.cluster
+        self.runner
+            .cluster
             .ids()
-            .flat_map(|node| self.cluster.process(node))
+            .flat_map(|node| self.runner.cluster.process(node))
             .flat_map(Process::waits)
             .collect()
     }
 
     async fn await_answers(&self) {
-        let waiting = || self.switches.counts().iter().map(|(_, waiting)| waiting).sum::<u64>();
+        let waiting =
+            || self.runner.switches.counts().iter().map(|(_, waiting)| waiting).sum::<u64>();
         let mut last = (waiting(), Instant::now());
         while last.0 > 0 && last.1.elapsed() < SILENCE {
             sleep(POLL_INTERVAL).await;
@@ -195,7 +198,7 @@ impl Lab {
         }
         Ok(all
             .into_values()
-            .filter(|it| Some(it.id) > self.earlier && it.reason != moves::PREPARATION)
+            .filter(|it| Some(it.id) > self.earlier && it.reason != preparation::REASON)
             .collect())
     }
 
@@ -207,12 +210,12 @@ impl Lab {
             + network.quality.jitter
             + network.quality.mean_extra(0);
         // A move has 13 hops at most, and three commits of four.
-        Admin::new(
-            &self.cluster.admin(),
-            self.tls.clone(),
-            setting,
-            (Duration::from_secs(3) + 25 * slowest).min(Duration::from_secs(600)),
-        )
+        let limit = (Duration::from_secs(3) + 25 * slowest).min(Duration::from_secs(600));
+        let mut admin = self.runner.admin(limit);
+        admin.struck = self.struck.subscribe();
+        admin.options.rule = setting.rule.name().to_owned();
+        admin.options.finish_backlog = setting.backlog == Backlog::Source;
+        admin
     }
 }
 

@@ -1,16 +1,16 @@
 //! Brings a cluster into the state in which every case begins.
 
-use super::switches::Switches;
 use super::{Lab, raise};
 use crate::experiment::case::PROTOCOL;
 use crate::experiment::function::Function;
 use crate::experiment::setting::Purpose;
 use crate::experiment::{Case, Kind, Policy, Program, Run, Setting, settings};
 use crate::harness::{
-    Cluster, Context, Distances, Failure, LONG, PortBlock, Proxy, Tls, cluster, credentials,
-    ensure, wait_until,
+    Cluster, Context, Distances, Failure, LONG, PortBlock, Proxy, Tls, cluster, wait_until,
 };
-use baton_pki::tls::ClientMaterial;
+use crate::runner::Runner;
+use baton_proto::admin::Switch;
+use migration::ownership::StandbyLimit;
 use serde_json::{Value, json};
 use std::cell::RefCell;
 use std::fs::{self, File};
@@ -18,6 +18,7 @@ use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use tokio::net::TcpStream;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 impl Lab {
@@ -69,54 +70,43 @@ impl Lab {
                 .context(file.display())?;
         }
         cluster.form().await?;
-        if let Some(count) = setting.standbys {
-            let count = if count == usize::MAX { "all".to_owned() } else { count.to_string() };
-            // It is refused until the new cluster has reached its level.
-            wait_until("the number of standbys", LONG, async || {
-                Ok(cluster.call(&["cluster", "set", "--standbys", &count]).await?)
-            })
-            .await?;
+        // Of two equal standbys, the newer one takes over. With faults, they therefore come one after the other.
+        let is_ordered = !setting.faults.is_empty() && setting.first_standbys(1).count() == 2;
+        if let Some(limit) = is_ordered.then_some(StandbyLimit::One).or(setting.standbys) {
+            limit_standbys(&cluster, limit).await?;
         }
-
-        // Rules give each switch its owner without a move, which the balancer would remember.
-        let rule = |node| {
-            let own = (1..).zip(&setting.first_owners).filter(|(_, owner)| **owner == node);
-            json!({ "node": node, "switches": Vec::from_iter(own.map(|(number, _)| format!("s{number}"))) })
-        };
-        let rules = setting.nodes().filter(|node| setting.first_owners.contains(node)).map(rule);
-        place(&cluster, json!({ "rules": Vec::from_iter(rules) })).await?;
+        place(&cluster, first_placement(setting)).await?;
         let proxies = distances.proxy_switches(&cluster.controllers()).await?;
         let controllers =
             proxies.iter().map(|own| own.iter().map(Proxy::address).collect()).collect();
-        let tls = match setting.tls {
-            true => Some(credentials(&cluster.switch_certificate("experiment").await?)?),
-            false => None,
-        };
-        let switches = Switches::start(kind, controllers, tls).await?;
-        let admin = cluster.admins_folder().as_deref().map(ClientMaterial::load).transpose();
+        let mut runner = Runner::start(cluster, controllers, kind == Kind::OpenVswitch).await?;
+        let mut check = || programs.iter_mut().try_for_each(Program::check);
+        if is_ordered {
+            runner.await_switches(is_placed(setting, 1), &mut check).await?;
+            limit_standbys(&runner.cluster, setting.standbys.unwrap_or_default()).await?;
+        }
+        runner.await_switches(is_placed(setting, 0), check).await?;
         let mut lab = Self {
             programs,
             function: None,
             earlier: None,
             policy: None,
-            tls: admin.context("read the administrator's certificate")?.map(|it| it.config),
-            switches,
-            cluster,
+            struck: watch::Sender::default(),
+            runner,
             distances,
             history,
             _proxies: proxies,
             _guest_ports: guest_ports,
         };
-        lab.await_switches(setting).await?;
         for spare in (setting.min_nodes as u64 + 1..=nodes).rev() {
-            lab.cluster.stop(spare).await?;
+            lab.runner.cluster.stop(spare).await?;
         }
         lab.configure(setting, run.case).await?;
-        lab.switches.announce(setting.hosts).await?;
+        lab.runner.switches.announce(setting.hosts).await?;
         raise(
             setting.arrivals(run.repetition),
             setting.warm_up,
-            &lab.switches,
+            &lab.runner.switches,
             Instant::now(),
             &RefCell::default(),
         )
@@ -125,53 +115,20 @@ impl Lab {
         lab.start_policy(setting, run, logs).await.map(|()| lab)
     }
 
-    /// Waits until every switch has all nodes and its first owner, and gets answers.
-    async fn await_switches(&mut self, setting: &Setting) -> Result<(), Failure> {
-        let (network, mut admin) = (&setting.network, self.admin(setting));
-        let (count, limit) = (network.topology.switches.len(), 4 * LONG);
-        wait_until("every switch to connect to every node", limit, async || {
-            if let Err(failure) = self.check() {
-                return Ok(Err(failure));
-            }
-            let all = admin.switches(false).await?;
-            let ready = all
-                .iter()
-                .zip(&setting.first_owners)
-                .filter(|(it, owner)| {
-                    it.owner == Some(**owner)
-                        && it.migration.is_none()
-                        && it.connected.len() == network.nodes.len()
-                })
-                .count();
-            ensure(ready == count, format_args!("{ready} of {count} have")).map(Ok)
-        })
-        .await??;
-        wait_until("an answer to a frame for an unknown host at every switch", LONG, async || {
-            let silent: Vec<_> = (0..)
-                .zip(self.switches.counts())
-                .filter(|(_, (answered, _))| *answered == 0)
-                .collect();
-            silent.iter().for_each(|(switch, _)| self.switches.raise(*switch));
-            ensure(silent.is_empty(), format_args!("{} switches have none", silent.len()))
-        })
-        .await?;
-        self.cluster.healthy().await
-    }
-
     async fn configure(&self, setting: &Setting, case: &Case) -> Result<(), Failure> {
         // The balancer measures the capacities of nodes, but cannot see those of proxies.
         let limited = (1..)
             .zip(&setting.network.nodes)
             .filter(|_| case.guest.is_some() && case.policy == Policy::BuiltIn);
         let limits = limited.map(|(id, node)| json!({ "id": id, "max_packet_ins": node.capacity }));
-        place(&self.cluster, json!({ "nodes": Vec::from_iter(limits) })).await?;
+        place(&self.runner.cluster, json!({ "nodes": Vec::from_iter(limits) })).await?;
         if let Some(delivery) = setting.delivery {
-            self.cluster.call(&["cluster", "set", "--delivery", delivery.name()]).await?;
+            self.runner.cluster.call(&["cluster", "set", "--delivery", delivery.name()]).await?;
         }
         // It is refused while votes still move away from the nodes that have stopped.
         let leader = setting.first_leader().to_string();
         wait_until("the first leader", LONG, async || {
-            Ok(self.cluster.call(&["node", "lead", &leader]).await?)
+            Ok(self.runner.cluster.call(&["node", "lead", &leader]).await?)
         })
         .await
         .map(drop)
@@ -188,8 +145,9 @@ impl Lab {
         self.earlier = self.migrations()?.last().map(|it| it.id);
         self.function = Function::start(setting, run, logs).await?;
         if run.case.policy == Policy::BuiltIn {
-            self.cluster.call(&["cluster", "set", "--protocol", protocol]).await?;
-            self.cluster
+            self.runner.cluster.call(&["cluster", "set", "--protocol", protocol]).await?;
+            self.runner
+                .cluster
                 .call(&["balance", "on", "--cooldown", &format!("{}ms", setting.cooldown_ms())])
                 .await?;
         } else if let Policy::Program(command) = &run.case.policy {
@@ -197,17 +155,13 @@ impl Lab {
             let program = Program::start_with(
                 &command,
                 &setting.home,
-                (&self.cluster.admin(), self.cluster.admins_folder()),
+                (&self.runner.cluster.admin(), self.runner.cluster.admins_folder()),
                 logs.join("policy.log"),
             )?;
             program.started().await;
             self.policy = Some(program);
         }
         Ok(())
-    }
-
-    fn check(&mut self) -> Result<(), Failure> {
-        self.cluster.check_alive().and(self.programs.iter_mut().try_for_each(Program::check))
     }
 }
 
@@ -242,6 +196,40 @@ async fn start_guest(
     };
     wait_until(&format!("{command:?} to listen at {address}"), LONG, listens).await??;
     Ok((program, address))
+}
+
+/// Returns rules that give each switch its first owner and standbys. A move would do that too, but the balancer would remember it.
+fn first_placement(setting: &Setting) -> Value {
+    // Standbys are chosen among the nodes that break the fewest rules, so each node is a region until the run begins.
+    let region = |node: u64| format!("node-{node}");
+    let rules = |node| {
+        let own = (1..).zip(&setting.first_owners).filter(|(_, owner)| **owner == node);
+        let switches = Vec::from_iter(own.map(|(number, _)| format!("s{number}")));
+        let within = |skipped| {
+            let nodes = setting.first_standbys(node).skip(skipped).chain([node]);
+            json!({ "switches": switches, "regions": Vec::from_iter(nodes.map(region)) })
+        };
+        // The first standby breaks one of these two rules, so it is chosen last.
+        [json!({ "switches": switches, "node": node }), within(0), within(1)]
+    };
+    let rules = setting.nodes().filter(|node| setting.first_owners.contains(node)).flat_map(rules);
+    let nodes = setting.nodes().map(|id| json!({ "id": id, "region": region(id) }));
+    json!({ "nodes": Vec::from_iter(nodes), "rules": Vec::from_iter(rules) })
+}
+
+async fn limit_standbys(cluster: &Cluster, limit: StandbyLimit) -> Result<(), Failure> {
+    // It is refused until the new cluster has reached its level.
+    let set = async || Ok(cluster.call(&["cluster", "set", "--standbys", limit.name()]).await?);
+    wait_until("the number of standbys", LONG, set).await.map(drop)
+}
+
+/// Returns a check that a switch has its first owner, and its first standbys but the `skipped` ones.
+fn is_placed(setting: &Setting, skipped: usize) -> impl Fn(usize, &Switch) -> bool {
+    move |at, it| {
+        let owner = setting.first_owners[at];
+        it.owner == Some(owner)
+            && setting.first_standbys(owner).skip(skipped).all(|node| it.standbys.contains(&node))
+    }
 }
 
 async fn place(cluster: &Cluster, placement: Value) -> Result<(), Failure> {

@@ -1,8 +1,9 @@
 //! One run in virtual time.
 //!
-//! The engines of the protocols and the balancer are those that nodes run. The rest is a model: queues, the time of a commit, and the
+//! The engines of the protocols, the state of the log and the balancer are those that nodes run. The rest is a model: queues, the time of a commit, and the
 //! time until a failure is noticed. Times are nanoseconds.
 
+mod log;
 mod moves;
 mod nodes;
 mod policies;
@@ -22,8 +23,9 @@ use crate::harness::Ledger;
 use crate::harness::proxy::Distribution;
 use crate::topology::{Link, Place};
 use balance::{Balancer, Demand};
-use migration::ownership::Rule;
+use migration::ownership::{Advance, Ownership, Rule};
 use moves::Moves;
+use openflow::Dpid;
 use queues::{Node, State, Switch};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
@@ -42,6 +44,11 @@ pub(super) struct Simulation<'a> {
     arrivals: Peekable<Arrivals>,
     switches: Vec<Switch>,
     nodes: Vec<Node>,
+    log: Ownership,
+    /// The steps that wait for their entry.
+    steps: Vec<Advance>,
+    /// The node that the experiment asks for moves.
+    asked: u64,
     /// Whether nodes have leases, without which they answer nothing.
     has_majority: bool,
     /// When a failed leader has its successor, and the time in which all leases have ended for want of one.
@@ -52,6 +59,8 @@ pub(super) struct Simulation<'a> {
     service_times: Seeded,
     moves: Moves,
     turns: Box<dyn Iterator<Item = Turn> + 'a>,
+    /// The turn whose move is yet to be requested.
+    turn: Option<Turn>,
     schedule: Schedule,
     need: Need,
     balancer: Balancer,
@@ -67,19 +76,23 @@ enum Event {
     /// A switch's packet-in, by its number.
     Arrived(usize, u64),
     Served(u64),
+    /// The log commits the oldest request for a move.
+    Open,
     /// A migration, by its id.
     Move(u64),
     /// A node has claimed a switch after a failure.
     Claimed(usize, u64),
     /// A node may be due to change.
     Nodes,
+    /// A node has caught up with a switch.
+    InStep(usize, u64),
     Tick,
     Turn,
+    /// The experiment has read the roles for its turn.
+    Request,
 }
 
 const MS: u64 = 1_000_000;
-/// The standbys of a switch, as a cluster has by default.
-const STANDBYS: usize = 2;
 const TICK: u64 = Balancer::CHECK_EVERY_MS * MS;
 /// The packet-ins a second of a node that has no capacity.
 const USUAL_CAPACITY: u32 = 200_000;
@@ -125,12 +138,6 @@ impl<'a> Simulation<'a> {
         };
         let switch = |(at, &owner)| Switch {
             owner,
-            standbys: setting
-                .nodes()
-                .filter(|node| *node > owner)
-                .chain(1..owner)
-                .take(setting.standbys.unwrap_or(STANDBYS))
-                .collect(),
             moved: None,
             hops: setting.nodes().map(|node| hop(at, node)).collect(),
             ledger: Ledger::new(usize::MAX),
@@ -143,6 +150,7 @@ impl<'a> Simulation<'a> {
         let node = |(at, node): (usize, &crate::topology::Node)| Node {
             state: if at < setting.min_nodes { State::Up } else { State::Stopped },
             service: ns(Duration::from_secs(1) / node.capacity.unwrap_or(USUAL_CAPACITY)),
+            boot: 0,
             votes: at < nodes::voters(setting.min_nodes),
             has_sessions: at < setting.min_nodes,
             turns: VecDeque::new(),
@@ -164,6 +172,10 @@ impl<'a> Simulation<'a> {
             arrivals: setting.arrivals(repetition).peekable(),
             switches: setting.first_owners.iter().enumerate().map(switch).collect(),
             nodes: setting.network.nodes.iter().enumerate().map(node).collect(),
+            log: log::first_state(setting),
+            steps: Vec::new(),
+            asked: 1,
+            turn: None,
             has_majority: true,
             elected_at: 0,
             unleased: 0..0,
@@ -243,15 +255,17 @@ impl<'a> Simulation<'a> {
                 }
             }
             Event::Served(node) => self.answer(node),
+            Event::Open => self.commit_request(),
             Event::Move(id) => self.advance(id),
             Event::Claimed(switch, by) if self.switches[switch].held_by == Some(by) => {
                 self.give(switch, by)
             }
             Event::Claimed(..) => {}
-
+            Event::InStep(switch, node) => self.report_in_step(switch, node),
             Event::Nodes => self.change_nodes(),
-            Event::Tick | Event::Turn if self.is_over() => {}
+            Event::Tick | Event::Turn | Event::Request if self.is_over() => {}
             Event::Turn => self.take_turn(),
+            Event::Request => self.request_move(),
             Event::Tick => {
                 let (tick_s, window_s) = (TICK as f64 / 1e9, Demand::WINDOW_S);
                 let kept = (-tick_s / window_s).exp();
@@ -340,8 +354,6 @@ impl<'a> Simulation<'a> {
         self.switches[switch].held_by = None;
         let from = std::mem::replace(&mut self.switches[switch].owner, to);
         if from != to {
-            let standbys = self.switches[switch].standbys.iter_mut();
-            standbys.filter(|node| **node == to).for_each(|node| *node = from);
             self.observed.owners.push((self.time(), switch, to));
         }
         self.line_up(switch);
@@ -375,6 +387,10 @@ impl<'a> Simulation<'a> {
     fn is_over(&self) -> bool {
         self.time() >= self.setting.duration
     }
+}
+
+fn dpid(switch: usize) -> Dpid {
+    Dpid(switch as u64 + 1)
 }
 
 fn ns(time: Duration) -> u64 {

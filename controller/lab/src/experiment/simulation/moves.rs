@@ -1,30 +1,32 @@
 //! Migrations. The engines of their protocol run between the other events, so they meet the queues and the faults of each moment.
 
-use super::queues::State;
-use super::{Event, MESSAGE_BYTES, MS, Simulation, ns};
+use super::{Event, MS, Simulation, dpid};
 use crate::experiment::Policy;
 use crate::experiment::conditions::Backlog;
 use crate::experiment::observed::keep_slowest;
+use crate::preparation;
 use crate::virtual_time::{self, Medium, World};
 use balance::{Moved, NodeId};
 use baton_proto::admin::{Candidate, Migration, Phases};
 use migration::engine::Standing;
 use migration::gate;
-use migration::ownership::{Motive, Protocol, Rule};
-use migration::protocol::Probe;
-use migration::report::{Message, What};
-use openflow::Dpid;
+use migration::ownership::{
+    Advance, Done, MigrationId, Motive, MoveRequest, Op, Protocol, Rule, State,
+};
+use migration::report::{Mark, Message, Report, What};
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 #[derive(Default)]
 pub(super) struct Moves {
     pub(super) waiting: VecDeque<Order>,
+    /// Those on their way to the log, each with the time of its request.
+    requested: VecDeque<(Order, u64)>,
     /// How many may run at once.
     parallel: usize,
     /// By their ids.
     running: BTreeMap<u64, Box<(World, Move)>>,
-    last_id: u64,
 }
 
 #[derive(Clone)]
@@ -62,13 +64,12 @@ struct Hops<'a, 'b> {
 const BEGUN: (u64, usize) = (10 * MS, 2);
 
 impl Moves {
-    pub(super) fn is_idle(&self) -> bool {
-        self.waiting.is_empty() && self.running.is_empty()
+    pub(super) fn is_running(&self) -> bool {
+        !self.running.is_empty()
     }
 
-    /// Returns whether a switch is on its way to its winner.
-    pub(super) fn has(&self, switch: usize) -> bool {
-        self.running.values().any(|it| it.1.order.switch == switch && it.1.stage < Stage::Released)
+    pub(super) fn is_idle(&self) -> bool {
+        self.waiting.is_empty() && self.requested.is_empty() && self.running.is_empty()
     }
 }
 
@@ -76,40 +77,42 @@ impl Simulation<'_> {
     pub(super) fn begin(&mut self, orders: Vec<Order>, parallel: usize) {
         self.moves.waiting.extend(orders);
         self.moves.parallel = parallel;
-        while self.moves.running.len() < parallel
+        while self.moves.requested.len() + self.moves.running.len() < parallel
             && !self.is_over()
-            && let Some(mut order) = self.moves.waiting.pop_front()
+            && let Some(order) = self.moves.waiting.pop_front()
         {
-            let (switch, source) = (order.switch, self.switches[order.switch].owner);
-            order.candidates.retain(|(it, _)| *it != source && self.node(*it).state == State::Up);
-            if !self.has_leader() || !self.node(source).serves() || order.candidates.is_empty() {
-                self.observed
-                    .refusals
-                    .push(format!("a node that the move of s{} needs is down", switch + 1));
-            } else if order.candidates.len() > 1 && order.protocol.table().probe == Probe::None {
-                self.observed.refusals.push(format!(
-                    "the protocol cannot move s{} with these candidates",
-                    switch + 1
-                ));
-            } else {
-                self.open(order);
-            }
+            self.plan(self.open_time(self.is_requested(&order)), Event::Open);
+            self.moves.requested.push_back((order, self.now));
         }
     }
 
-    fn open(&mut self, order: Order) {
-        let source = self.switches[order.switch].owner;
+    pub(super) fn commit_request(&mut self) {
+        let Some((order, requested_at)) = self.moves.requested.pop_front() else { return };
+        if let Err(refusal) = self.open(order, requested_at) {
+            self.observed.refusals.push(format!("migrate: {refusal}"));
+            self.turn = None;
+            self.plan(0, Event::Nodes);
+        }
+    }
+
+    fn open(&mut self, mut order: Order, requested_at: u64) -> Result<(), String> {
+        if !self.has_leader() {
+            return Err("the cluster has no leader".to_owned());
+        }
+        let (dpid, protocol, source) =
+            (dpid(order.switch), order.protocol, self.switches[order.switch].owner);
         let candidates = Vec::from_iter(order.candidates.iter().map(|(it, _)| NodeId(*it)));
         let rule = if self.is_requested(&order) { self.setting.rule } else { Rule::First };
-        self.moves.last_id += 1;
-        let (id, terms, open_us) = (
-            self.moves.last_id,
-            (order.protocol, rule),
-            self.open_time(self.is_requested(&order), source) / 1_000,
-        );
+        let request = MoveRequest { dpid, candidates, protocol, rule, ..MoveRequest::default() };
+        let Done::Opened(id) = self.append(Op::Open(request)).map_err(|it| it.to_string())? else {
+            unreachable!("the log opens a migration or refuses it")
+        };
+        let (candidates, MigrationId(id)) = (self.log.migrations()[&id].candidates.clone(), id);
+        order.candidates.retain(|(node, _)| candidates.contains(&NodeId(*node)));
+        let opened_us = (self.now + self.log_hop(self.leader(), source)) / 1_000;
         let record = Migration {
             id,
-            dpid: Dpid(order.switch as u64 + 1).to_string(),
+            dpid: dpid.to_string(),
             protocol: order.protocol.to_string(),
             rule: rule.name().to_owned(),
             source,
@@ -119,13 +122,13 @@ impl Simulation<'_> {
                 .collect(),
             state: "done".to_owned(),
             reason: order.reason.clone(),
-            started_at_ms: self.now / MS,
+            started_at_ms: requested_at / MS,
             ..Migration::default()
         };
-        let (mut it, opened_us) =
-            (Move { order, record, stage: Stage::Open, open_us }, self.now / 1_000 + open_us);
+        let mut it =
+            Move { order, record, stage: Stage::Open, open_us: opened_us - requested_at / 1_000 };
         let world = World::open(
-            terms,
+            (protocol, rule),
             NodeId(source),
             &candidates,
             opened_us,
@@ -133,6 +136,7 @@ impl Simulation<'_> {
         );
         self.moves.running.insert(id, Box::new((world, it)));
         self.plan(0, Event::Move(id));
+        Ok(())
     }
 
     /// Returns whether the experiment has asked for a move, and not the cluster.
@@ -154,19 +158,37 @@ impl Simulation<'_> {
     pub(super) fn advance(&mut self, id: u64) {
         let Some(mut running) = self.moves.running.remove(&id) else { return };
         let ((world, it), now_us) = (&mut *running, self.now / 1_000);
+        let was_open = world.standing == Standing::Open;
         let hops = &mut Hops { simulation: self, it };
         world.resume(now_us, hops);
         let next_us = world.run_until(now_us, hops);
-        if let Standing::Done { winner, .. } = world.standing {
+        let (standing, number) = (world.standing, MigrationId(id));
+        let known = &hops.simulation.log.migrations()[&number];
+        let commit = match standing {
+            Standing::Committed { winner, .. } | Standing::Done { winner, .. } if was_open => {
+                Some(Advance::Commit { id: number, token: known.token, winner })
+            }
+            _ => None,
+        };
+        if matches!(standing, Standing::Done { .. }) {
             // Losers and hot peers still ask for their roles, which holds nothing up.
             hops.it.stage = Stage::Over;
             world.run_until(u64::MAX, hops);
-            return self.complete(*running, winner);
-        }
-        self.moves.running.insert(id, running);
-        if let Some(at_us) = next_us {
+        } else if let Some(at_us) = next_us {
             self.plan(1_000 * at_us - self.now, Event::Move(id));
         }
+        self.moves.running.insert(id, running);
+        commit.into_iter().for_each(|step| self.report_step(step));
+        if let Standing::Done { winner, .. } = standing
+            && let Some(running) = self.moves.running.remove(&id)
+        {
+            self.complete(running.0.report, running.1, winner);
+        }
+    }
+
+    /// Begins the moves that have waited for the end of another.
+    pub(super) fn begin_waiting(&mut self) {
+        self.begin(Vec::new(), self.moves.parallel);
     }
 
     /// Lets the migrations go on that have waited for answers, a node or a leader.
@@ -179,10 +201,16 @@ impl Simulation<'_> {
 
     fn complete(
         &mut self,
-        (world, Move { order, record, open_us, .. }): (World, Move),
+        mut report: Report,
+        Move { order, record, open_us, .. }: Move,
         winner: NodeId,
     ) {
-        let (mut report, source) = (world.report, NodeId(record.source));
+        let source = NodeId(record.source);
+        self.report_step(Advance::Finish {
+            id: MigrationId(record.id),
+            winner,
+            report: Report::default(),
+        });
         let migration::report::Phases {
             open_us,
             prepare_us,
@@ -202,7 +230,9 @@ impl Simulation<'_> {
             .rfind(|it| matches!(it.what, What::Got(Message::RoleReply | Message::RoleStatus)));
         self.observed.settled_us.insert(
             record.id,
-            last_role.map_or(0, |it| open_us + it.at_us - report.marks[0].at_us).max(total_us),
+            last_role
+                .map_or(0, |it| open_us + it.at_us.saturating_sub(report.marks[0].at_us))
+                .max(total_us),
         );
         // In a cluster, only the winner reports, and its source up to its last word.
         let ended_us = report
@@ -234,50 +264,47 @@ impl Simulation<'_> {
                 .collect(),
             ..record
         };
-        self.observed.slowest.push((record.clone(), report.marks));
-        keep_slowest(&mut self.observed.slowest, |it| &it.0);
-        self.end(record);
+        self.end(record, report.marks);
     }
 
-    /// Ends the migrations that cannot go on without a dead node, as the log does (docs/protocols.md, "When something fails").
-    pub(super) fn lose_party(&mut self, dead: u64) {
-        for id in Vec::from_iter(self.moves.running.keys().copied()) {
-            let (world, Move { order, record, .. }) = &*self.moves.running[&id];
-            let (switch, source) = (order.switch, record.source);
-            let winner = if let Standing::Committed { winner, .. } = world.standing {
-                Some(winner.0)
-            } else {
-                None
-            };
-            let mut candidates = winner.into_iter().chain(order.candidates.iter().map(|it| it.0));
-            let heir = candidates.clone().find(|it| self.node(*it).serves());
-            if source != dead
-                && winner != Some(dead)
-                && (heir.is_some() || candidates.all(|it| it != dead))
-            {
-                continue;
+    /// Ends a migration if the log has aborted it, or has named a node that must take over without its source.
+    pub(super) fn follow_migration(&mut self, id: MigrationId) {
+        let Entry::Occupied(entry) = self.moves.running.entry(id.0) else { return };
+        let known = &self.log.migrations()[&id];
+        let lacks_source = known.keeper.is_none() && entry.get().1.stage < Stage::Released;
+        match (known.outcome(), known.winner) {
+            (State::Aborted(reason), _) => {
+                let Move { order, record, .. } = entry.remove().1;
+                self.give(order.switch, record.source);
+                let (state, aborted_because) = ("aborted".to_owned(), Some(reason.to_string()));
+                self.end(Migration { state, aborted_because, ..record }, Vec::new());
             }
-            let record = match heir.or(winner.map(|_| source).filter(|it| *it != dead)) {
-                winner @ Some(_) => Migration { winner, ..record.clone() },
-                None => Migration {
-                    state: "aborted".to_owned(),
-                    aborted_because: Some("a party has failed".to_owned()),
-                    ..record.clone()
-                },
-            };
-            self.moves.running.remove(&id);
-            match record.winner {
-                Some(heir) => self.take_over(switch, heir),
-                None => self.give(switch, source),
+            (State::Committed, Some(heir)) if known.token != known.reserved || lacks_source => {
+                let (World { mut report, .. }, it) = *entry.remove();
+                let claimed_at = self.now + self.claim_time(it.order.switch, heir.0);
+                let mark = |(at, what)| Mark { at_us: at / 1_000, node: heir, what, peer: None };
+                let claim = [
+                    (self.now, What::Sent(Message::RoleMaster)),
+                    (claimed_at, What::Got(Message::RoleReply)),
+                    (claimed_at, What::Released),
+                ];
+                // The marks of a dead party never reach the log.
+                report.marks.retain(|mark| mark.node == heir || mark.what == What::Opened);
+                report.marks.extend(claim.map(mark));
+                self.take_over(it.order.switch, heir.0);
+                self.complete(report, it, heir);
             }
-            self.end(record);
+            _ => {}
         }
     }
 
-    fn end(&mut self, migration: Migration) {
-        self.observed.migrations.push(migration);
+    fn end(&mut self, migration: Migration, marks: Vec<Mark>) {
+        if migration.reason != preparation::REASON {
+            self.observed.slowest.push((migration.clone(), marks));
+            keep_slowest(&mut self.observed.slowest, |it| &it.0);
+            self.observed.migrations.push(migration);
+        }
         self.plan(0, Event::Nodes);
-        self.begin(Vec::new(), self.moves.parallel);
     }
 }
 
@@ -285,20 +312,6 @@ impl Hops<'_, '_> {
     fn factor(&self, to: virtual_time::Place) -> f64 {
         let mut candidates = self.it.order.candidates.iter();
         candidates.find(|it| virtual_time::Place::Node(NodeId(it.0)) == to).map_or(1.0, |it| it.1)
-    }
-
-    /// Returns the time of a message without the queue of its link.
-    fn delay(&self, from: virtual_time::Place, to: virtual_time::Place) -> u64 {
-        let (setting, switch) = (self.simulation.setting, self.it.order.switch);
-        ns(setting.network.delay(from.at(switch), to.at(switch)).mul_f64(self.factor(to))
-            + setting.overheads.message.0)
-    }
-
-    /// The same with the mean of that queue. A link takes its messages in the order of time, so later ones cannot be sent ahead.
-    fn mean_us(&self, from: virtual_time::Place, to: virtual_time::Place) -> u64 {
-        (self.delay(from, to)
-            + ns(self.simulation.setting.network.quality.mean_extra(MESSAGE_BYTES)))
-            / 1_000
     }
 }
 
@@ -309,19 +322,26 @@ impl Medium for Hops<'_, '_> {
         to: virtual_time::Place,
         now_us: u64,
     ) -> u64 {
-        if self.it.stage == Stage::Over {
-            return now_us + self.mean_us(from, to);
-        }
-        let (switch, delay) = (self.it.order.switch, self.delay(from, to));
-        now_us + self.simulation.send(from.at(switch), to.at(switch), delay) / 1_000
+        let (switch, factor) = (self.it.order.switch, self.factor(to));
+        let (simulation, from, to) = (&mut *self.simulation, from.at(switch), to.at(switch));
+        let time = match self.it.stage {
+            Stage::Over => simulation.mean_hop(from, to, factor),
+            _ => simulation.send(from, to, simulation.hop(from, to, factor)),
+        };
+        now_us + time / 1_000
     }
 
-    fn catch_up_us(&mut self, source: NodeId, node: NodeId) -> u64 {
-        virtual_time::catch_up_path(source, node)
-            .windows(2)
-            .map(|hop| self.mean_us(hop[0], hop[1]))
-            .sum::<u64>()
-            + self.commit_us(node)
+    fn catch_up_us(&mut self, _: NodeId, node: NodeId) -> u64 {
+        let (switch, factor) = (self.it.order.switch, self.factor(virtual_time::Place::Node(node)));
+        let time = self.simulation.catch_up_time(switch, node.0, factor);
+        self.simulation.plan(time, Event::InStep(switch, node.0));
+        time / 1_000
+    }
+
+    fn finish_us(&self, winner: NodeId) -> u64 {
+        let Order { switch, protocol, .. } = self.it.order;
+        let barriers = 1 + u64::from(protocol.table().exchange.target_is_equal);
+        self.simulation.finish_time(switch, winner.0, barriers) / 1_000
     }
 
     fn is_away(&self, node: Option<NodeId>) -> bool {
@@ -374,7 +394,7 @@ impl Medium for Hops<'_, '_> {
     }
 
     fn is_standby(&self, node: NodeId) -> bool {
-        self.simulation.switches[self.it.order.switch].standbys.contains(&node.0)
+        self.simulation.log.switches()[&dpid(self.it.order.switch)].standbys.contains(&node)
     }
 
     fn hesitation_us(&self, node: NodeId) -> u64 {

@@ -3,13 +3,12 @@
 use super::moves::Order;
 use super::queues::{Node, State};
 use super::timing::Aftermath;
-use super::{Event, MS, Simulation};
+use super::{Event, MS, Simulation, dpid};
 use crate::experiment::faults::{Change, Kind};
 use crate::experiment::function::PARALLEL;
 use balance::{Balancer, Moved, NodeId};
 use migration::delivery::Delivery;
-use migration::ownership::{Motive, Protocol};
-use openflow::Dpid;
+use migration::ownership::{Motive, Op, Protocol};
 
 /// The time until a node that starts has its sessions.
 const START: u64 = 1_000 * MS;
@@ -42,28 +41,25 @@ impl Simulation<'_> {
         {
             (node.state, node.has_sessions) = (State::Up, true);
         }
+        let mut in_turn = self.setting.nodes_from(self.asked);
+        self.asked = in_turn.find(|id| self.node(*id).serves()).unwrap_or(self.asked);
         self.count_votes();
         if self.has_majority && self.now >= self.elected_at {
             self.elect();
         }
+        if self.has_leader() {
+            self.report_failures();
+        }
         for id in self.setting.nodes() {
-            let node = self.node(id);
-            if self.has_leader()
-                && matches!(node.state, State::Failed(_) | State::Starting(_))
-                && self.now >= node.dead_at
-            {
-                self.lose_party(id);
-            }
-
-            match self.node(id).state {
-                _ if !self.has_leader() => {}
-                State::Failed(at) if at > self.now => {}
-                State::Failed(_) | State::Starting(_) => self.replace(id),
-                State::Draining if self.moves.is_idle() => self.drain(id),
-                State::Up | State::Draining | State::Stopped => {}
+            if self.has_leader() {
+                self.report_node(id);
+                if self.node(id).state == State::Draining && self.moves.is_idle() {
+                    self.drain(id);
+                }
             }
             self.serve(id);
         }
+        self.begin_waiting();
         self.resume_moves();
     }
 
@@ -84,15 +80,23 @@ impl Simulation<'_> {
 
     fn apply(&mut self, id: u64, change: Change) {
         let (state, after): (fn(u64) -> State, _) = match change {
+            // It has no other node to be cut off from.
+            Change::Struck(Kind::Isolate) if self.nodes.len() == 1 => return,
             Change::Struck(kind) => (State::Failed, self.strike(id, kind)),
-            Change::Started | Change::Back(Kind::Kill) => (State::Starting, START),
+            Change::Started | Change::Back(Kind::Kill) => {
+                self.nodes[id as usize - 1].boot += 1;
+                (State::Starting, START)
+            }
             Change::Back(_) => {
                 if id == self.leader() {
                     self.unleased = 0..0;
                 }
                 (State::Starting, 0)
             }
-            Change::Stopped => (|_| State::Draining, 0),
+            Change::Stopped => {
+                self.report(Op::Cordon { node: NodeId(id), reason: String::new() });
+                (|_| State::Draining, 0)
+            }
         };
         self.nodes[id as usize - 1].state = state(self.now + after);
         self.nodes[id as usize - 1].has_sessions &=
@@ -130,11 +134,6 @@ impl Simulation<'_> {
         }
     }
 
-    /// Gives the switches of a failed node to others.
-    fn replace(&mut self, id: u64) {
-        self.heirs(id).into_iter().for_each(|(switch, heir)| self.take_over(switch, heir));
-    }
-
     pub(super) fn take_over(&mut self, switch: usize, heir: u64) {
         if self.setting.delivery == Some(Delivery::BestEffort) {
             self.switches[switch].queue.clear();
@@ -153,23 +152,20 @@ impl Simulation<'_> {
         let best = self.input().drain_targets(NodeId(id), &self.demands());
         let order = |(switch, heir): (usize, u64)| Order {
             switch,
-            candidates: vec![(best.get(&Dpid(switch as u64 + 1)).map_or(heir, |it| it.0), 1.0)],
+            candidates: vec![(best.get(&dpid(switch)).map_or(heir, |it| it.0), 1.0)],
             protocol: Protocol::default(),
             reason: format!("{} {id}", Motive::Drain),
         };
         self.begin(self.heirs(id).into_iter().map(order).collect(), PARALLEL);
     }
 
-    /// Returns the switches of a node, each with the node that then has the fewest, as the log chooses.
+    /// Returns the switches of a node, each with the node that then has the fewest.
     fn heirs(&self, id: u64) -> Vec<(usize, u64)> {
         let mut counts = vec![0; self.nodes.len() + 1];
         self.switches.iter().for_each(|it| counts[it.owner as usize] += 1);
-        let own = (0..self.switches.len())
-            .filter(|at| self.switches[*at].owner == id && !self.moves.has(*at));
+        let own = (0..self.switches.len()).filter(|at| self.switches[*at].owner == id);
         let choose = |switch: usize| {
-            let lacks_copies =
-                |it: &u64| !self.node(id).serves() && !self.switches[switch].standbys.contains(it);
-            let heir = self.up().min_by_key(|it| (lacks_copies(it), counts[*it as usize]))?;
+            let heir = self.up().min_by_key(|it| counts[*it as usize])?;
             counts[heir as usize] += 1;
             Some((switch, heir))
         };

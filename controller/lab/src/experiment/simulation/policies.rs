@@ -2,9 +2,10 @@
 
 use super::moves::Order;
 use super::queues::{State, Switch};
-use super::{Event, MS, Simulation, ns};
+use super::{Event, MS, Simulation, dpid, ns};
 use crate::experiment::Policy;
 use crate::experiment::function::{self, Answer};
+use crate::preparation::{self, Roles};
 use balance::{
     Balancer, Decision, Demand, Input, Move, NodeId, NodeState, Relief, Reports, Settings,
 };
@@ -28,24 +29,41 @@ impl Simulation<'_> {
     }
 
     pub(super) fn take_turn(&mut self) {
-        let Policy::RoundRobin(protocol, count) = self.case.policy else { return };
-        if !self.moves.is_idle() {
+        if !matches!(self.case.policy, Policy::RoundRobin(..)) {
+            return;
+        }
+        if self.turn.is_some() || !self.moves.is_idle() || !self.has_leader() {
             return self.plan(MS, Event::Turn);
         }
-        let Some(turn) = self.turns.next() else { return };
-        let mut candidates = turn
-            .among(&Vec::from_iter(self.up().filter(|it| *it != self.switches[turn.switch].owner)));
-        candidates.truncate(count);
-        self.begin(
-            vec![Order {
-                switch: turn.switch,
-                candidates,
-                protocol,
-                reason: "experiment".to_owned(),
-            }],
-            1,
-        );
+        self.turn = self.turns.next();
+        self.plan(self.read_time(), Event::Request);
         self.plan(ns(self.setting.move_every), Event::Turn);
+    }
+
+    /// Requests the move of this turn, or one that its protocol needs first.
+    pub(super) fn request_move(&mut self) {
+        let (Policy::RoundRobin(protocol, count), Some(turn)) = (&self.case.policy, &self.turn)
+        else {
+            return;
+        };
+        if !self.moves.is_idle() || !self.has_leader() {
+            return self.plan(MS, Event::Request);
+        }
+        let (switch, known) = (turn.switch, &self.log.switches()[&dpid(turn.switch)]);
+        let (connected, is_equal) =
+            (known.connected.keys().map(|it| it.0), |node| known.equals.contains(&NodeId(node)));
+        let roles = Roles::of(self.switches[switch].owner, connected, is_equal);
+        let (protocol, candidates, reason) =
+            if let Some(step) = roles.preparation(protocol.name(), *count) {
+                self.plan(MS, Event::Request);
+                let protocol = step.protocol.parse().expect("a preparation names a protocol");
+                (protocol, vec![(step.target, 1.0)], preparation::REASON)
+            } else {
+                let drawn = turn.among(&roles.targets(protocol.name()));
+                self.turn = None;
+                (*protocol, drawn.into_iter().take(*count).collect(), "experiment")
+            };
+        self.begin(vec![Order { switch, candidates, protocol, reason: reason.to_owned() }], 1);
     }
 
     pub(super) fn report_loads(&mut self) {

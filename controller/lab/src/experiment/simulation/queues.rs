@@ -7,8 +7,6 @@ use std::collections::VecDeque;
 /// A switch, and what its owner knows of it. Times are nanoseconds.
 pub(super) struct Switch {
     pub(super) owner: u64,
-    /// The nodes that need not get in step for a move.
-    pub(super) standbys: Vec<u64>,
     pub(super) moved: Option<Moved>,
     /// The time of a message to each node.
     pub(super) hops: Vec<u64>,
@@ -26,6 +24,8 @@ pub(super) struct Switch {
 
 pub(super) struct Node {
     pub(super) state: State,
+    /// How often its process has started since the run began.
+    pub(super) boot: u64,
     pub(super) votes: bool,
     /// Whether packet-ins reach it. Those for a frozen node wait in its sockets.
     pub(super) has_sessions: bool,

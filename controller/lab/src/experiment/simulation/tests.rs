@@ -112,9 +112,36 @@ fn a_dead_cluster_keeps_nothing_and_a_pool_replaces_a_node_only_with_a_majority(
 
 #[test]
 fn a_backlog_that_grows_to_the_end_is_in_the_verdict() {
+    let verdict = |rate| {
+        let load = format!("load: {{kind: constant, rate: {rate}}}\nduration: 30s");
+        run(&format!("topology: ring,3\ncapacity: 10\n{load}\ncompare: {{policy: none}}"))
+            .run
+            .verdict
+    };
+    assert_eq!([100, 31, 29].map(verdict), ["unsettled", "unsettled", "ok"]);
+}
+
+#[test]
+fn no_switch_goes_to_a_node_that_was_killed_with_its_owner() {
+    let faults = "faults: [{at: 1s, kill: 2}, {at: 1s, kill: 3}]\nduration: 2s";
+    let results = run(&format!("topology: ring,5\nnodes: 5\n{faults}\ncompare: {{policy: none}}"));
+    assert_eq!(results.owners.len(), 5 + 2, "{:?}", results.owners);
+}
+
+#[test]
+fn the_only_node_cannot_be_isolated() {
+    let results = run(
+        "topology: ring,3\nnodes: 1\nfaults: [{at: 1s, isolate: 1, for: 1s}]\ncompare: {policy: none}",
+    );
+    assert!(results.run.response_max_ms.unwrap() < 3.0, "{:?}", results.run);
+}
+
+#[test]
+fn the_steps_of_a_large_run_share_entries_and_every_move_ends() {
+    let results = run("topology: torus,11,11\nnodes: 6\ncompare: {candidates: 2}");
     assert_eq!(
-        run("topology: ring,3\ncapacity: 10\ncompare: {policy: none}").doubts[0].word,
-        "unsettled"
+        (results.run.migrations, results.owners.len(), &*results.run.verdict),
+        (40, 121 + 40, "ok")
     );
 }
 

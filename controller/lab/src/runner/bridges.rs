@@ -5,26 +5,35 @@
 //!   this process <──packet-in─── hosts <──port 2── switch <──packet-out── node
 //! ```
 
-use crate::harness::open_vswitch::{self, OpenVswitch, append};
-use crate::harness::{Failure, Ledger};
+use crate::harness::open_vswitch::{self, OpenVswitch, append, vsctl};
+use crate::harness::{Context, Failure, LONG, Ledger};
 use bytes::{Bytes, BytesMut};
-use openflow::{Action, FlowMod, Match, Message, PacketOut, PortNo, SwitchConfig, key};
+use openflow::{
+    Action, AsyncConfig, FlowMod, Match, Message, PacketOut, PortNo, SwitchConfig, key,
+};
+use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::UnixStream;
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
-use tokio::time::Instant;
+use tokio::time::{Instant, interval, timeout};
 use vswitch::traffic::{ETHERTYPE, Numbered};
 
 /// The bridges of a run; dropping it deletes them.
 #[derive(Debug)]
-pub(super) struct Bridges {
+pub struct Bridges {
+    /// The name of the first switch.
+    first: String,
     counts: Arc<Counts>,
     /// A run has a limited number of packets.
     packets: UnboundedSender<Numbered>,
+    /// The task that raises a steady rate, if there is one.
+    load: JoinSet<()>,
     _tasks: JoinSet<()>,
     _open_vswitch: OpenVswitch,
 }
@@ -37,9 +46,19 @@ struct Counts {
 }
 
 impl Bridges {
-    pub(super) async fn start(controllers: &[Vec<SocketAddr>]) -> Result<Self, Failure> {
+    /// Open vSwitch keeps the `certificates` after the run, because it has one set for all bridges.
+    pub(super) async fn start(
+        controllers: &[Vec<SocketAddr>],
+        certificates: Option<&Path>,
+    ) -> Result<Self, Failure> {
         let (mut open_vswitch, hosts) =
             (OpenVswitch::start().await?, format!("bx{}", std::process::id()));
+        if let Some(folder) = certificates {
+            let files = ["key.pem", "cert.pem", "ca.pem"].map(|name| folder.join(name));
+            let [key, certificate, authority] = files.each_ref().map(|file| file.to_string_lossy());
+            vsctl(&["set-ssl", &key, &certificate, &authority]).await?;
+        }
+        let scheme = if certificates.is_some() { "ssl" } else { "tcp" };
         open_vswitch.add_bridge(&hosts, &["protocols=OpenFlow13"], &[]).await?;
         for (dpid, controllers) in (1..).zip(controllers) {
             let name = format!("{hosts}s{dpid}");
@@ -48,7 +67,7 @@ impl Bridges {
                 "other-config:disable-in-band=true",
                 &format!("other-config:datapath-id={dpid:016x}"),
             ];
-            let more = commands(&name, &hosts, dpid, controllers);
+            let more = commands(&name, &hosts, dpid, scheme, controllers);
             open_vswitch.add_bridge(&name, &columns, &more.split(' ').collect::<Vec<_>>()).await?;
         }
         // A management connection gets packet-ins once it has set their length.
@@ -62,13 +81,45 @@ impl Bridges {
         let ((packets, waiting), mut tasks) = (unbounded_channel(), JoinSet::new());
         tasks.spawn(send(to, waiting));
         tasks.spawn(receive(from, Arc::clone(&counts)));
-        Ok(Self { counts, packets, _tasks: tasks, _open_vswitch: open_vswitch })
+        let (first, load) = (format!("{hosts}s1"), JoinSet::new());
+        Ok(Self { first, counts, packets, load, _tasks: tasks, _open_vswitch: open_vswitch })
     }
 
     pub(super) fn raise(&self, switch: usize) {
-        let number = self.counts.lock()[switch].0.raise(self.counts.now_us());
-        // Without Open vSwitch the packet stays unanswered, and counts as lost.
-        let _ = self.packets.send(Numbered { source: switch as u64 + 1, number });
+        self.counts.raise(switch, &self.packets);
+    }
+
+    pub(super) fn set_rate(&mut self, per_second: u64) {
+        self.load = JoinSet::new();
+        let Some(period_ns) = 1_000_000_000_u64.checked_div(per_second) else { return };
+        let (counts, packets) = (Arc::clone(&self.counts), self.packets.clone());
+        let switches = counts.lock().len();
+        self.load.spawn(async move {
+            let mut clock = interval(Duration::from_nanos(period_ns.max(1)));
+            loop {
+                clock.tick().await;
+                (0..switches).for_each(|switch| counts.raise(switch, &packets));
+            }
+        });
+    }
+
+    /// Measures so many barriers in a row at the first switch, after one that is not counted.
+    pub async fn round_trips(&self, count: u32) -> Result<Duration, Failure> {
+        let silent = Message::SetAsync(AsyncConfig::default());
+        let (mut stream, mut inbox) =
+            (open_vswitch::connect(&self.first, &[silent]).await?, BytesMut::new());
+        let measured = timeout(LONG, async {
+            round_trip(&mut stream, &mut inbox).await?;
+            let began = Instant::now();
+            for _ in 0..count {
+                round_trip(&mut stream, &mut inbox).await?;
+            }
+            io::Result::Ok(began.elapsed())
+        });
+        measured
+            .await
+            .unwrap_or_else(|late| Err(late.into()))
+            .context("measure the bridge's round trips")
     }
 
     pub(super) fn counts(&self) -> Vec<(u64, u64)> {
@@ -97,6 +148,12 @@ impl Bridges {
 }
 
 impl Counts {
+    fn raise(&self, switch: usize, packets: &UnboundedSender<Numbered>) {
+        let number = self.lock()[switch].0.raise(self.now_us());
+        // Without Open vSwitch the packet stays unanswered, and counts as lost.
+        let _ = packets.send(Numbered { source: switch as u64 + 1, number });
+    }
+
     fn lock(&self) -> MutexGuard<'_, Vec<(Ledger, u64)>> {
         self.switches.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -107,7 +164,13 @@ impl Counts {
 }
 
 /// Returns the commands of `ovs-vsctl` that give a bridge its two ports and its controllers.
-fn commands(name: &str, hosts: &str, dpid: u64, controllers: &[SocketAddr]) -> String {
+fn commands(
+    name: &str,
+    hosts: &str,
+    dpid: u64,
+    scheme: &str,
+    controllers: &[SocketAddr],
+) -> String {
     let mut commands = Vec::new();
     for port in [1, 2] {
         let ends = [format!("{name}-{port}"), format!("{name}-h{port}")];
@@ -118,7 +181,7 @@ fn commands(name: &str, hosts: &str, dpid: u64, controllers: &[SocketAddr]) -> S
         }
     }
     for (node, address) in controllers.iter().enumerate() {
-        commands.push(format!("-- --id=@c{node} create controller target=\"tcp:{address}\" max_backoff=1000 -- add bridge {name} controller @c{node}"));
+        commands.push(format!("-- --id=@c{node} create controller target=\"{scheme}:{address}\" max_backoff=1000 -- add bridge {name} controller @c{node}"));
     }
     commands.join(" ")
 }
@@ -126,6 +189,18 @@ fn commands(name: &str, hosts: &str, dpid: u64, controllers: &[SocketAddr]) -> S
 /// Returns the port of the hosts' bridge that leads to a port of a switch.
 fn host_port(dpid: u64, port: u64) -> u64 {
     2 * (dpid - 1) + port
+}
+
+async fn round_trip(stream: &mut UnixStream, inbox: &mut BytesMut) -> io::Result<()> {
+    let mut barrier = vec![];
+    append(Message::BarrierRequest, &mut barrier);
+    stream.write_all(&barrier).await?;
+    while !open_vswitch::messages(inbox).any(|message| matches!(message, Message::BarrierReply)) {
+        if stream.read_buf(inbox).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    Ok(())
 }
 
 async fn send(mut to: OwnedWriteHalf, mut waiting: UnboundedReceiver<Numbered>) {
