@@ -7,6 +7,7 @@ use rustls::pki_types::ServerName;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 use std::task::{Context, Poll};
+use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 use tonic::codegen::http::Uri;
@@ -62,10 +63,25 @@ impl<C: Into<ClientSettings>, F: Fn() -> Option<C>> Service<Uri> for Connector<F
     }
 }
 
+/// Takes the first of three attempts that ends. The kernel repeats a lost SYN only after a second, and no lease lasts that long.
+async fn dial(host_port: &str) -> io::Result<TcpStream> {
+    const APART: Duration = Duration::from_millis(100);
+    let after = |pause| async move {
+        tokio::time::sleep(pause).await;
+        TcpStream::connect(host_port).await
+    };
+    tokio::select! {
+        biased;
+        first = TcpStream::connect(host_port) => first,
+        second = after(APART) => second,
+        third = after(2 * APART) => third,
+    }
+}
+
 /// Opens a TCP connection, with a TLS handshake if there is a `call`.
 pub async fn reach(uri: &Uri, call: Option<ClientSettings>) -> io::Result<Box<dyn Wire>> {
     let host_port = uri.authority().map(|authority| authority.as_str()).unwrap_or_default();
-    let stream = TcpStream::connect(host_port).await?;
+    let stream = dial(host_port).await?;
     stream.set_nodelay(true)?;
     let Some(call) = call else { return Ok(Box::new(stream)) };
     // Nodes are identified by id, so the server name is not checked. With an IP address, no SNI is sent.

@@ -86,6 +86,11 @@ fn a_replay_waits_for_the_probes_after_all_nodes_have_restarted() {
 }
 
 #[test]
+fn a_node_keeps_its_switches_if_it_loses_the_first_packet_of_a_new_connection() {
+    simulator("run --episodes=1 --seed=930562");
+}
+
+#[test]
 fn a_node_behind_a_firewall_takes_no_switch_from_the_majority() {
     simulator("run --episodes=1 --only=reject --seed=20");
 }
