@@ -75,7 +75,10 @@ impl Lab {
     /// Waits until every switch is connected, gets answers, and agrees with the log about its owner.
     pub async fn settled(&self) -> Result<(), Failure> {
         self.connected().await?;
-        try_join_all(self.switches.iter().map(|switch| switch.ready(2 * LONG))).await?;
+        // Thousands of switches that repeat their probes together would overload the machine before a measurement begins.
+        for switches in self.switches.chunks(Self::CONNECTING as usize) {
+            try_join_all(switches.iter().map(|switch| switch.ready(2 * LONG))).await?;
+        }
         self.agrees().await
     }
 
