@@ -227,7 +227,7 @@ async fn carry_out(
 ) -> Result<(), Failure> {
     use faults::Kind::{Freeze, Isolate, Kill};
     match change {
-        Change::Struck(Kill) => cluster.kill(node).await,
+        Change::Struck(Kill) => cluster.kill_with_proxy(node).await,
         Change::Struck(Freeze) => cluster.pause(node),
         Change::Struck(Isolate) => cluster.isolate(node),
         Change::Started | Change::Back(Kill) => cluster.run(node),

@@ -77,6 +77,7 @@ impl Lab {
         }
         place(&cluster, first_placement(setting)).await?;
         let proxies = distances.proxy_switches(&cluster.controllers()).await?;
+        proxies.iter().flatten().for_each(Proxy::keep_sent_bytes);
         let controllers =
             proxies.iter().map(|own| own.iter().map(Proxy::address).collect()).collect();
         let mut runner = Runner::start(cluster, controllers, kind == Kind::OpenVswitch).await?;

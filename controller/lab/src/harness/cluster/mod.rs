@@ -363,6 +363,14 @@ impl Cluster {
         self.node(node)?.kill().await
     }
 
+    /// Does the same, and has the proxy at its peer port refuse connections just as soon.
+    pub(crate) async fn kill_with_proxy(&mut self, node: u64) -> Result<(), Failure> {
+        match self.proxies.get(&node).zip(self.nodes.get_mut(&node)) {
+            Some((proxy, node)) => proxy.refuse_from(node.kill()).await,
+            None => self.kill(node).await,
+        }
+    }
+
     /// Kills all nodes, as a power cut would: none sees another die, and takes its switches.
     pub async fn kill_all(&mut self) -> Result<(), Failure> {
         self.ids().try_for_each(|node| self.pause(node))?;

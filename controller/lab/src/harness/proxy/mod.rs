@@ -124,6 +124,9 @@ struct State {
     by_class: BTreeMap<Class, Modes>,
     accepted: u64,
     passes_refusals_on: bool,
+    /// Whether the target is being killed.
+    is_ending: bool,
+    keeps_sent_bytes: bool,
     live: BTreeMap<ConnectionId, Live>,
 }
 
@@ -160,6 +163,21 @@ impl Proxy {
     /// Makes it refuse connections for as long as its target does. Nodes tell a process that has ended from a silent one by that.
     pub(crate) fn pass_refusals_on(&self) {
         self.shared.lock().passes_refusals_on = true;
+    }
+
+    /// Refuses connections from before `kill` until its target listens again. Otherwise it would accept the first ones, and their
+    /// diallers would pause before the next.
+    pub(crate) async fn refuse_from<T>(&self, kill: impl Future<Output = T>) -> T {
+        self.shared.lock().is_ending = true;
+        self.shared.refused.notify_one();
+        let killed = kill.await;
+        self.shared.lock().is_ending = false;
+        killed
+    }
+
+    /// Lets the bytes that an end has sent arrive although it fails meanwhile, as on a cable. It applies to later connections.
+    pub(crate) fn keep_sent_bytes(&self) {
+        self.shared.lock().keeps_sent_bytes = true;
     }
 
     /// Returns where it listens.
@@ -256,7 +274,7 @@ async fn accept(
         let accepted = tokio::select! {
             accepted = listener.accept() => accepted,
             () = shared.refused.notified() => {
-                listener = refuse_like(target, listener).await?;
+                listener = refuse_like(target, listener, &shared).await?;
                 continue;
             }
         };
@@ -265,9 +283,10 @@ async fn accept(
         let shared = shared.clone();
         let (id, modes) = shared.open(class);
         let line = Arc::new(Line::new(routes(class)));
+        let keeps_sent_bytes = shared.lock().keeps_sent_bytes;
         tokio::spawn(async move {
             // Either end's failure ends the connection, which is all that the other end may know of it.
-            if is_refusal(serve(dialler, target, modes, line).await)
+            if is_refusal(serve(dialler, target, modes, line, keeps_sent_bytes).await)
                 && shared.lock().passes_refusals_on
             {
                 shared.refused.notify_one();
@@ -278,10 +297,15 @@ async fn accept(
 }
 
 /// Stops listening until `target` listens. The port stays bound meanwhile.
-async fn refuse_like(target: SocketAddr, listener: TcpListener) -> io::Result<TcpListener> {
+async fn refuse_like(
+    target: SocketAddr,
+    listener: TcpListener,
+    shared: &Shared,
+) -> io::Result<TcpListener> {
     const RETRY_AFTER: Duration = Duration::from_millis(5);
     const BACKLOG: u32 = 1_024;
-    if !is_refusal(TcpStream::connect(target).await) {
+    let is_ending = || shared.lock().is_ending;
+    if !is_ending() && !is_refusal(TcpStream::connect(target).await) {
         return Ok(listener);
     }
     let (address, socket) = (listener.local_addr()?, TcpSocket::new_v4()?);
@@ -291,7 +315,7 @@ async fn refuse_like(target: SocketAddr, listener: TcpListener) -> io::Result<Tc
     while socket.bind(address).is_err() {
         tokio::time::sleep(RETRY_AFTER).await;
     }
-    while is_refusal(TcpStream::connect(target).await) {
+    while is_ending() || is_refusal(TcpStream::connect(target).await) {
         tokio::time::sleep(RETRY_AFTER).await;
     }
     socket.listen(BACKLOG)
@@ -306,6 +330,7 @@ async fn serve(
     target: SocketAddr,
     mut modes: watch::Receiver<Modes>,
     line: Arc<Line>,
+    keeps_sent_bytes: bool,
 ) -> io::Result<()> {
     if !passes(&mut modes, Way::There, Instant::now()).await {
         return dialler.set_zero_linger();
@@ -315,7 +340,7 @@ async fn serve(
     server.set_nodelay(true)?;
     let (from_dialler, to_dialler) = dialler.split();
     let (from_server, to_server) = server.split();
-    let pump = |way| Pump { modes: modes.clone(), line: line.clone(), way };
+    let pump = |way| Pump { modes: modes.clone(), line: line.clone(), way, keeps_sent_bytes };
     let there = pump(Way::There).carry(from_dialler, to_server);
     let back = pump(Way::Back).carry(from_server, to_dialler);
     tokio::select! {

@@ -17,6 +17,8 @@ pub(super) struct Pump {
     pub(super) modes: watch::Receiver<Modes>,
     pub(super) line: Arc<Line>,
     pub(super) way: Way,
+    /// Whether a failure counts as the end of this direction only.
+    pub(super) keeps_sent_bytes: bool,
 }
 
 struct Chunk {
@@ -30,9 +32,14 @@ impl Pump {
     /// Carries everything until the end of the stream; after a cut, leaves the ending to the caller.
     pub(super) async fn carry(self, from: ReadHalf<'_>, to: WriteHalf<'_>) -> io::Result<()> {
         let (sender, queue) = mpsc::channel(QUEUED_CHUNKS);
-        let Self { modes, line, way } = self;
+        let Self { modes, line, way, keeps_sent_bytes } = self;
         let read = read(from, sender, &line, way);
-        tokio::try_join!(read, write(to, queue, modes, &line, way)).map(drop)
+        let write = write(to, queue, modes, &line, way);
+        if keeps_sent_bytes {
+            let _ = tokio::join!(read, write);
+            return Ok(());
+        }
+        tokio::try_join!(read, write).map(drop)
     }
 }
 

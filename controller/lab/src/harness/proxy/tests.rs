@@ -231,3 +231,30 @@ async fn it_can_refuse_for_as_long_as_its_target_does() {
     let _listener = target.listen(8).unwrap();
     wait_until("a connection", LONG, async || refuses(false).await).await.unwrap();
 }
+
+#[tokio::test]
+async fn it_refuses_while_its_target_is_killed() {
+    let (proxy, _stream) = proxied().await;
+    let refuses = async || {
+        crate::harness::ensure(is_refusal(TcpStream::connect(proxy.address()).await), "not yet")
+    };
+    proxy.refuse_from(wait_until("a refusal", LONG, refuses)).await.unwrap();
+    let echoes = async || dial_and_echo(&proxy).await.map_err(|error| error.to_string());
+    wait_until("an echo", LONG, echoes).await.unwrap();
+}
+
+#[tokio::test]
+async fn bytes_on_their_way_can_outlast_their_sender() {
+    let target = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+    let proxy = Proxy::start(target.local_addr().unwrap()).await.unwrap();
+    proxy.keep_sent_bytes();
+    proxy.set(Mode::Delay(SHORT));
+    let mut dialler = TcpStream::connect(proxy.address()).await.unwrap();
+    dialler.write_u8(1).await.unwrap();
+    let (mut sender, _) = target.accept().await.unwrap();
+    sender.read_u8().await.unwrap();
+    sender.write_u8(7).await.unwrap();
+    sender.set_zero_linger().unwrap();
+    drop(sender);
+    assert_eq!(dialler.read_u8().await.unwrap(), 7);
+}
