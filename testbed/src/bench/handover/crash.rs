@@ -67,7 +67,7 @@ impl Bench {
         self.answers(20, cell.conditions.rate).await?;
         self.runner.cluster.run(owner)?;
         self.runner.cluster.healthy().await?;
-        self.runner.cluster.connected(DPID).await?;
+        self.settled().await?;
         let trouble = self.count_anomalies(cell).await;
         book.lost += trouble.lost;
         book.twice += trouble.twice;

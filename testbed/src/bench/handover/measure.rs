@@ -60,6 +60,7 @@ impl Bench {
         let admin = runner.admin(LONG);
         let (seed, hosts, counted) = (request.seed, batch.hosts, Tally::default());
         let bench = Self { runner, admin, network, seed, hosts, announced: None, counted };
+        bench.settled().await?;
         // A node answers nothing before it has probed the ports.
         bench.judge().map(VirtualSwitch::reset_ledger);
         Ok(bench)
@@ -69,6 +70,17 @@ impl Bench {
     fn judge(&self) -> Option<&VirtualSwitch> {
         let Switches::Virtual(switches) = &self.runner.switches else { return None };
         switches.first()
+    }
+
+    /// Waits until the switch has all nodes, gets answers, and agrees with the log about its owner.
+    pub(super) async fn settled(&self) -> Result<(), Failure> {
+        let cluster = &self.runner.cluster;
+        let Some(switch) = self.judge() else { return cluster.connected(DPID).await.map(drop) };
+        cluster.settled(switch).await?;
+        cluster
+            .wait_for_switch(DPID, "at its owner", LONG, |it| it.check_owner(switch).is_ok())
+            .await
+            .map(drop)
     }
 
     pub(super) fn tally(&self) -> Tally {
