@@ -63,7 +63,7 @@ impl<C: Into<ClientSettings>, F: Fn() -> Option<C>> Service<Uri> for Connector<F
     }
 }
 
-/// Takes the first of three attempts that ends. The kernel repeats a lost SYN only after a second, and no lease lasts that long.
+/// Takes the first of three attempts that ends. The kernel repeats a lost SYN only after a second, which outlasts the default lease.
 async fn dial(host_port: &str) -> io::Result<TcpStream> {
     const APART: Duration = Duration::from_millis(100);
     let after = |pause| async move {
