@@ -47,7 +47,7 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, oneshot};
 
@@ -61,6 +61,8 @@ pub struct Registry {
     /// Sessions that wait for [`SharedState::knows_log`].
     new: Mutex<BTreeMap<Dpid, Arc<SharedState>>>,
     opened: Notify,
+    /// See [`Self::follow_size`].
+    rough_size: AtomicUsize,
     /// Switches whose last session has ended because it alone was cut off.
     #[doc(hidden)]
     pub cut_off: Mutex<BTreeSet<Dpid>>,
@@ -345,6 +347,19 @@ impl Registry {
         self.sessions.lock().values().for_each(|session| session.mailbox.nudge());
     }
 
+    /// Takes in how many switches the cluster has, and notifies every session when that has changed by about a tenth.
+    ///
+    /// The number decides how often a session sends checkpoints, and how long it waits for a silent switch.
+    #[doc(hidden)]
+    pub fn follow_size(&self, switches: usize) {
+        // Only the four highest bits count, so all nodes do this at the same entries.
+        let ignored = switches.max(1).ilog2().saturating_sub(3);
+        let rough = switches >> ignored << ignored;
+        if self.rough_size.swap(rough, Ordering::Relaxed) != rough {
+            self.nudge_all();
+        }
+    }
+
     /// Waits until a switch was touched since the last wait.
     #[doc(hidden)]
     pub async fn changed(&self) {
@@ -472,5 +487,37 @@ impl SharedState {
     #[doc(hidden)]
     pub fn all_shed(&self) -> u64 {
         self.shed.load(Ordering::Relaxed) + self.shed_at_seat.load(Ordering::Relaxed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::task::{Context, Waker};
+
+    #[test]
+    fn the_first_session_learns_that_the_cluster_grows_but_not_of_each_switch() {
+        let (registry, peer) = (Arc::new(Registry::default()), ([127, 0, 0, 1], 1).into());
+        let status = SwitchStatus {
+            role: Role::Master,
+            generation: GenerationId(1),
+            gate: Mode::Process,
+            n_ports: 4,
+            is_open_vswitch: false,
+            lacks_port_translation: false,
+            probed: false,
+            delivery: Default::default(),
+            limitation: None,
+            is_in_step: false,
+            guarantees: Guarantees { roles: true, generations: true, role_status: false },
+        };
+        let shared = SharedState::new(peer, Version::V1_3, status, Identity::default(), false);
+        let first = registry.register(Dpid(1), shared).unwrap();
+        let told = Vec::from_iter((100..=3_000).filter(|&switches| {
+            registry.follow_size(switches);
+            first.mailbox.poll(&mut Context::from_waker(Waker::noop())).is_ready()
+        }));
+        assert!(told.windows(2).all(|it| 8 * it[1] <= 9 * it[0]), "{told:?}");
+        assert!(told.len() < 50 && told.last() > Some(&2_700), "{told:?}");
     }
 }

@@ -614,6 +614,7 @@ fn observer(
             }
             StateChange::Anything => registry.nudge_all(),
         }
+        registry.follow_size(state.switches().len());
         registry.digests.observe(state, revision.index);
         monitor.observe(state, &change, revision);
         api.observe(state, &change, revision);
