@@ -58,9 +58,14 @@ impl Core {
         while Instant::now() < deadline {
             let known = leaders.borrow_and_update().node;
             let refusal = match hint.take().or(known) {
-                Some(leader) => match self.ask_node(leader, ask.clone(), deadline).await {
-                    Ok(answer) => return Ok(answer),
-                    Err(refusal) => refusal,
+                Some(leader) => tokio::select! {
+                    biased;
+                    answer = self.ask_node(leader, ask.clone(), deadline) => match answer {
+                        Ok(answer) => return Ok(answer),
+                        Err(refusal) => refusal,
+                    },
+                    // A frozen leader would hold a read up until its connection times out.
+                    Ok(()) = leaders.changed(), if matches!(ask, Ask::ReadIndex) => continue,
                 },
                 None => Refusal::NotLeader(None),
             };

@@ -119,8 +119,14 @@ async fn frozen_leader(lab: &Lab) -> Verdict {
     switch.answers(250).await?;
     engine::with(move |engine| engine.machine(frozen).freezes += 1).await;
     let timing = consensus::Timing::default();
-    let waited =
-        timing.lease + Duration::from_micros(switch.recovery_us(now() + timing.lease).await?);
+    let since = now();
+    let read = async {
+        let newest = ListSwitchesRequest { linearizable: true, ..Default::default() };
+        lab.client(others(lab, frozen)[0]).list_switches(newest).await.map(|_| now() - since)
+    };
+    let (read, recovery_us) = tokio::join!(read, switch.recovery_us(since + timing.lease));
+    let (read, waited) = (read?, timing.lease + Duration::from_micros(recovery_us?));
+    ensure(read < timing.election_max, format!("a read took {read:.3?}"))?;
     // The election and the first renewals take only their messages.
     let limit = timing.election_min + Duration::from_millis(15);
     Ok(ensure(waited < limit, format!("answered again after {waited:.3?}"))?)

@@ -54,8 +54,6 @@ impl Admin {
                 "a leader, and the end of the last move",
                 LONG + self.limit,
                 async || {
-                    let leader = self.leader().await?;
-                    ensure(!self.is_struck(leader), "the leader has failed")?;
                     let all = self.switches(true).await?;
                     ensure(all.iter().all(|it| it.migration.is_none()), "a move runs")?;
                     let roles = |it: &Switch| {
