@@ -31,6 +31,7 @@ impl Ownership {
             entry.review_standbys(scope, chose);
         }
         let changes = entry.changes;
+        self.later.tally.outdate(&changes.switches);
         if let Some(deed) = deed {
             self.trail.append(AuditRecord { outcome: (&result).into(), ..deed });
         }

@@ -47,6 +47,7 @@ pub(super) struct Later {
     pub(super) spares: BTreeMap<Dpid, BTreeSet<openflow::PortNo>>,
     pub(super) protections: BTreeMap<String, super::Protection>,
     pub(super) standbys: super::standbys::Standbys,
+    pub(super) tally: super::tally::Tally,
     pub(super) settings: super::ClusterSettings,
     pub(super) apps: super::apps::AppMaps,
     pub(super) ledgers: super::ledger::Ledgers,
@@ -147,6 +148,7 @@ impl Later {
         let declared =
             timeouts::restore(take(&mut sections, DECLARED)?, take(&mut sections, TIMEOUTS)?);
         let later = Self {
+            tally: Default::default(),
             level,
             alarms: take(&mut sections, ALARMS)?,
             forgotten: take(&mut sections, FORGOTTEN)?,

@@ -52,6 +52,7 @@ mod standbys;
 mod suspicion;
 mod switch;
 mod switching;
+mod tally;
 mod tenancy;
 #[cfg(test)]
 mod tests;

@@ -41,6 +41,7 @@ impl Ownership {
         }
         self.links.clear();
         self.later.standbys.next.clear();
+        self.later.tally = Default::default();
         self.later.paths.clear();
         self.later.outages.clear();
         self.later.alarms.clear();

@@ -81,7 +81,8 @@ impl StandbyLimit {
         }
     }
 
-    fn count(self) -> usize {
+    #[doc(hidden)]
+    pub fn count(self) -> usize {
         match self {
             Self::One => 1,
             Self::Two => 2,
@@ -195,7 +196,11 @@ impl Ownership {
     }
 
     /// Returns the standbys that a switch has once all next ones are in step.
-    fn planned<'a>(&'a self, dpid: Dpid, switch: &'a Switch) -> impl Iterator<Item = NodeId> + 'a {
+    pub(super) fn planned<'a>(
+        &'a self,
+        dpid: Dpid,
+        switch: &'a Switch,
+    ) -> impl Iterator<Item = NodeId> + 'a {
         let next = self.next_standbys_of(dpid).iter().filter(|node| {
             switch.connected.contains_key(node)
                 && switch.owner != Some(**node)
@@ -255,9 +260,8 @@ impl Entry<'_> {
         };
         let mut switches = changed.iter().filter_map(|dpid| state.switches.get(dpid));
         let mut chooser = Chooser::new(state);
-        // That visits every switch.
         if scope == Scope::All || switches.any(has_choice) {
-            chooser.count_switches(state);
+            chooser.counts = state.tally(changed);
         }
         let others = match scope {
             Scope::Changed => Vec::new(),
@@ -282,21 +286,6 @@ impl Chooser {
             willing,
             placement: state.placement(),
             regions: Regions::of(state),
-        }
-    }
-
-    fn count_switches(&mut self, state: &Ownership) {
-        let mut add = |node| *self.counts.entry(node).or_default() += 1;
-        for (&dpid, switch) in &state.switches {
-            if let Some(owner) = switch.owner.filter(|owner| switch.connected.contains_key(owner)) {
-                add(owner);
-            }
-            // Most switches have no next standbys, and this runs for most entries.
-            if switch.standbys.len() <= self.limit && state.next_standbys_of(dpid).is_empty() {
-                switch.standbys.iter().for_each(|node| add(*node));
-            } else {
-                state.planned(dpid, switch).for_each(&mut add);
-            }
         }
     }
 
