@@ -269,7 +269,7 @@ fn timeline(
     );
     let (mut owners, mut changes) =
         (setting.first_owners.clone(), observed.owners.iter().peekable());
-    let rows = periods.iter_mut().map(|(&(start_us, node), period)| {
+    let rows = periods.iter_mut().map(|&mut ((start_us, node), ref mut period)| {
         let (start, responses) = (Duration::from_micros(start_us), &mut period.responses_us);
         while let Some(&(_, switch, owner)) = changes.next_if(|(at, ..)| *at <= start) {
             owners[switch] = owner;
@@ -296,7 +296,7 @@ fn timeline(
             }),
         }
     });
-    (rows.collect(), sorted(periods.into_values().flat_map(|period| period.responses_us)))
+    (rows.collect(), sorted(periods.into_iter().flat_map(|(_, period)| period.responses_us)))
 }
 
 pub(super) fn by_period(timeline: &[PeriodRow]) -> impl Iterator<Item = &[PeriodRow]> {
@@ -326,12 +326,12 @@ fn periods(
     period_us: u64,
     length: Duration,
     complete: bool,
-) -> BTreeMap<(u64, Option<u64>), Period> {
+) -> Vec<((u64, Option<u64>), Period)> {
     let length_us = length.as_micros() as u64;
     let starts = (0..length_us).step_by(period_us as usize);
     let keys =
-        starts.flat_map(|start| (1..=nodes).map(Some).chain([None]).map(move |node| (start, node)));
-    let mut periods: BTreeMap<_, Period> = keys.map(|key| (key, Period::default())).collect();
+        starts.flat_map(|start| (0..=nodes).map(move |node| (start, (node > 0).then_some(node))));
+    let mut periods = Vec::from_iter(keys.map(|key| (key, Period::default())));
     for (ledger, offset) in &observed.ledgers {
         for (raised_us, first, answers) in ledger.packet_ins() {
             let at_us = raised_us.saturating_sub(offset.as_micros() as u64);
@@ -339,9 +339,9 @@ fn periods(
                 break;
             }
             // The last packet-ins may be raised a moment after the end.
-            let start_us = at_us.min(length_us - 1) / period_us * period_us;
-            let period =
-                periods.entry((start_us, first.map(|it| it.by).filter(|by| *by > 0))).or_default();
+            let (number, node) =
+                (at_us.min(length_us - 1) / period_us, first.map_or(0, |it| it.by));
+            let (_, period) = &mut periods[(number * (nodes + 1) + node) as usize];
             period.responses_us.extend(first.map(|it| it.at.saturating_sub(raised_us)));
             period.lost += u64::from(answers == 0);
             period.repeated += u64::from(answers > 1);

@@ -127,11 +127,13 @@ impl Setting {
 
     /// Returns the standbys with which the switches of an owner begin. The cluster replaces some if that evens out its nodes.
     pub(super) fn first_standbys(&self, owner: u64) -> impl Iterator<Item = u64> {
-        self.nodes_from(owner).skip(1).take(match self.standbys.unwrap_or_default() {
-            StandbyLimit::One => 1,
-            StandbyLimit::Two => 2,
-            StandbyLimit::All => usize::MAX,
-        })
+        self.nodes_from(owner).skip(1).take(self.standbys.unwrap_or_default().count())
+    }
+
+    /// Returns when the next turn of `round-robin` is due, after a move was requested at `now`. A long move does not shift the later turns.
+    pub(super) fn next_turn(&self, now: Duration) -> Duration {
+        let every = self.move_every.as_nanos();
+        Duration::from_nanos_u128((now.as_nanos() / every + 1) * every)
     }
 
     /// Returns that of the first three nodes under which commits are quickest. Those always run.

@@ -9,7 +9,7 @@ use crate::runner::{Admin, Switches};
 use baton_proto::admin::ListLoadsRequest;
 use futures_util::{StreamExt, stream};
 use migration::ownership::Protocol;
-use tokio::time::{MissedTickBehavior, interval, interval_at};
+use tokio::time::{MissedTickBehavior, interval_at, sleep_until};
 
 impl Shared<'_> {
     /// Records a move that has failed to begin or to report its end.
@@ -26,13 +26,13 @@ pub(super) async fn round_robin(
     mut admin: Admin,
     distances: &Distances,
 ) {
-    let (mut clock, protocol) = (interval(shared.setting.move_every), run.case.protocol);
-    clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut due, protocol) = (shared.began, run.case.protocol);
     for turn in shared.setting.turns(run.repetition) {
-        clock.tick().await;
+        sleep_until(due).await;
+        let roles = admin.prepare(turn.switch, protocol, candidates).await;
+        due = shared.began + shared.setting.next_turn(shared.began.elapsed());
         let moved = async {
-            let roles = admin.prepare(turn.switch, protocol, candidates).await?;
-            let drawn = turn.among(&roles.targets(protocol.name()));
+            let drawn = turn.among(&roles?.targets(protocol.name()));
             let slow = drawn.iter().filter(|(_, factor)| *factor > 1.0);
             slow.clone().for_each(|(node, factor)| distances.slow_down(*node, *factor));
             let chosen = drawn.iter().take(candidates).map(|(node, _)| *node).collect();

@@ -9,9 +9,6 @@ use migration::ownership::{
 };
 use openflow::GenerationId;
 
-/// With more switches, the log would take most of the time of a run with many moves.
-const MANY_SWITCHES: usize = 100;
-
 /// Returns the state in which a run begins.
 pub(super) fn first_state(setting: &Setting) -> Ownership {
     let limit = |limit| Op::Set {
@@ -60,19 +57,8 @@ impl Simulation<'_> {
     }
 
     /// Reports a step of a migration or of a new standby.
-    ///
-    /// Each entry visits all switches. A large run therefore lets steps share the entry of the next move's end, unless a failure
-    /// could depend on them.
     pub(super) fn report_step(&mut self, step: Advance) {
-        let may_wait = self.switches.len() > MANY_SWITCHES
-            && self.setting.faults.is_empty()
-            && self.moves.is_running()
-            && !matches!(step, Advance::Finish { .. });
-        self.steps.push(step);
-        if !may_wait {
-            let steps = std::mem::take(&mut self.steps);
-            self.report(Op::AdvanceEach(steps));
-        }
+        self.report(Op::AdvanceEach(vec![step]));
     }
 
     pub(super) fn report_in_step(&mut self, switch: usize, node: u64) {

@@ -23,7 +23,7 @@ use crate::harness::Ledger;
 use crate::harness::proxy::Distribution;
 use crate::topology::{Link, Place};
 use balance::{Balancer, Demand};
-use migration::ownership::{Advance, Ownership, Rule};
+use migration::ownership::{Ownership, Rule};
 use moves::Moves;
 use openflow::Dpid;
 use queues::{Node, State, Switch};
@@ -45,8 +45,6 @@ pub(super) struct Simulation<'a> {
     switches: Vec<Switch>,
     nodes: Vec<Node>,
     log: Ownership,
-    /// The steps that wait for their entry.
-    steps: Vec<Advance>,
     /// The node that the experiment asks for moves.
     asked: u64,
     /// Whether nodes have leases, without which they answer nothing.
@@ -155,6 +153,7 @@ impl<'a> Simulation<'a> {
             has_sessions: at < setting.min_nodes,
             turns: VecDeque::new(),
             busy_until: None,
+            longest_wait: (0, 0),
             dead_at: 0,
             answers_until: 0,
         };
@@ -173,7 +172,6 @@ impl<'a> Simulation<'a> {
             switches: setting.first_owners.iter().enumerate().map(switch).collect(),
             nodes: setting.network.nodes.iter().enumerate().map(node).collect(),
             log: log::first_state(setting),
-            steps: Vec::new(),
             asked: 1,
             turn: None,
             has_majority: true,
@@ -271,6 +269,7 @@ impl<'a> Simulation<'a> {
                 let kept = (-tick_s / window_s).exp();
                 self.switches.iter_mut().for_each(|it| it.recent *= kept);
                 self.span_s = (self.span_s + tick_s) * kept;
+                self.nodes.iter_mut().for_each(|it| it.note_waits(&self.switches, self.now));
                 self.report_loads();
                 self.change_nodes();
                 self.balance();

@@ -43,6 +43,8 @@ struct Move {
     order: Order,
     record: Migration,
     stage: Stage,
+    /// The wait at each candidate when it began.
+    waits: BTreeMap<NodeId, u64>,
     open_us: u64,
 }
 
@@ -64,10 +66,6 @@ struct Hops<'a, 'b> {
 const BEGUN: (u64, usize) = (10 * MS, 2);
 
 impl Moves {
-    pub(super) fn is_running(&self) -> bool {
-        !self.running.is_empty()
-    }
-
     pub(super) fn is_idle(&self) -> bool {
         self.waiting.is_empty() && self.requested.is_empty() && self.running.is_empty()
     }
@@ -90,7 +88,7 @@ impl Simulation<'_> {
         let Some((order, requested_at)) = self.moves.requested.pop_front() else { return };
         if let Err(refusal) = self.open(order, requested_at) {
             self.observed.refusals.push(format!("migrate: {refusal}"));
-            self.turn = None;
+            self.end_turn();
             self.plan(0, Event::Nodes);
         }
     }
@@ -125,8 +123,14 @@ impl Simulation<'_> {
             started_at_ms: requested_at / MS,
             ..Migration::default()
         };
-        let mut it =
-            Move { order, record, stage: Stage::Open, open_us: opened_us - requested_at / 1_000 };
+        let waits = candidates.iter().map(|it| (*it, self.node(it.0).waiting(self.now))).collect();
+        let mut it = Move {
+            order,
+            record,
+            waits,
+            stage: Stage::Open,
+            open_us: opened_us - requested_at / 1_000,
+        };
         let world = World::open(
             (protocol, rule),
             NodeId(source),
@@ -142,16 +146,6 @@ impl Simulation<'_> {
     /// Returns whether the experiment has asked for a move, and not the cluster.
     fn is_requested(&self, order: &Order) -> bool {
         self.case.policy != Policy::BuiltIn && !order.reason.starts_with(&Motive::Drain.to_string())
-    }
-
-    /// Returns the longest wait of a packet-in at a node.
-    fn waiting_at(&self, node: u64) -> u64 {
-        self.node(node)
-            .turns
-            .iter()
-            .map(|it| self.switches[*it].waited(self.now))
-            .max()
-            .unwrap_or_default()
     }
 
     /// Takes the steps of a migration that are due.
@@ -398,8 +392,8 @@ impl Medium for Hops<'_, '_> {
     }
 
     fn hesitation_us(&self, node: NodeId) -> u64 {
-        let waits = self.it.order.candidates.iter().map(|(id, _)| self.simulation.waiting_at(*id));
-        let excess = self.simulation.waiting_at(node.0) - waits.min().unwrap_or_default();
+        let waits = &self.it.waits;
+        let excess = waits[&node] - waits.values().min().unwrap_or(&0);
         migration::seat::hesitation(Duration::from_nanos(excess)).as_micros() as u64
     }
 }

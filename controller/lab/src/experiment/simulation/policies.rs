@@ -32,12 +32,18 @@ impl Simulation<'_> {
         if !matches!(self.case.policy, Policy::RoundRobin(..)) {
             return;
         }
-        if self.turn.is_some() || !self.moves.is_idle() || !self.has_leader() {
+        if !self.moves.is_idle() || !self.has_leader() {
             return self.plan(MS, Event::Turn);
         }
         self.turn = self.turns.next();
         self.plan(self.read_time(), Event::Request);
-        self.plan(ns(self.setting.move_every), Event::Turn);
+    }
+
+    /// Ends the turn whose move is yet to be requested, if there is one.
+    pub(super) fn end_turn(&mut self) {
+        if self.turn.take().is_some() {
+            self.plan(ns(self.setting.next_turn(self.time())) - self.now, Event::Turn);
+        }
     }
 
     /// Requests the move of this turn, or one that its protocol needs first.
@@ -60,7 +66,7 @@ impl Simulation<'_> {
                 (protocol, vec![(step.target, 1.0)], preparation::REASON)
             } else {
                 let drawn = turn.among(&roles.targets(protocol.name()));
-                self.turn = None;
+                self.end_turn();
                 (*protocol, drawn.into_iter().take(*count).collect(), "experiment")
             };
         self.begin(vec![Order { switch, candidates, protocol, reason: reason.to_owned() }], 1);
