@@ -58,7 +58,7 @@ pub(crate) async fn run(core: Arc<Core>, resumed: Option<Vote>) {
             }
         }
         timer.begin_round();
-        rounds.spawn(pre_vote(core.clone()));
+        rounds.spawn(round(core.clone()));
     }
 }
 
@@ -148,8 +148,24 @@ fn turn(me: u64, followers: impl Iterator<Item = u64>) -> f64 {
     f64::from(before) / f64::from(all.max(1))
 }
 
+/// As [`pre_vote`], but asks again if the leader's process has only just ended. Other voters may notice that a little later.
+async fn round(core: Arc<Core>) -> bool {
+    let vote = core.log.promise();
+    while core.log.promise() == vote {
+        if pre_vote(&core).await {
+            return true;
+        }
+        let ended_for = core.progress().leader_refused_at.map(Instant::elapsed);
+        match ended_for.filter(|it| *it < core.timing().heartbeat / 5) {
+            Some(time) => sleep(time.max(MIN_PAUSE)).await,
+            None => break,
+        }
+    }
+    false
+}
+
 /// Asks the voters, and returns whether a majority would elect this node and nothing has happened meanwhile.
-async fn pre_vote(core: Arc<Core>) -> bool {
+async fn pre_vote(core: &Arc<Core>) -> bool {
     let (began, vote, configs) = (Instant::now(), core.log.promise(), core.configs());
     let term = vote.map_or(0, |vote| vote.leader_id.term) + 1;
     let request = VoteRequest::new(Vote::new(term, core.node.0), core.log.last_id());
@@ -308,6 +324,8 @@ fn random() -> f64 {
 
 /// Time for a voter to answer, a new connection included.
 const PRE_VOTE_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// The shortest time between two pre-votes of one round.
+const MIN_PAUSE: Duration = Duration::from_millis(1);
 /// The election timeout of a restarted node that has heard of no leader, whatever is configured.
 const MAX_FIRST_TIMEOUT: Duration = Duration::from_millis(500);
 /// Added to the timeout after an undecided election, and doubled after each further one.

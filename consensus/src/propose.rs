@@ -54,7 +54,7 @@ impl Core {
         let limit = self.timing().request;
         let deadline = Instant::now() + limit;
         let mut leaders = self.leader.subscribe();
-        let mut hint = None;
+        let (mut hint, mut pause) = (None, FIRST_RETRY);
         while Instant::now() < deadline {
             let known = leaders.borrow_and_update().node;
             let refusal = match hint.take().or(known) {
@@ -78,8 +78,9 @@ impl Core {
                 Refusal::NotLeader(Some(other)) if Some(other) != known => hint = Some(other),
                 Refusal::NotLeader(Some(_)) => {}
             }
-            // An immediate retry helps only after a leader change.
-            let _ = timeout(RETRY, leaders.changed()).await;
+            // A new leader refuses writes only until a majority has acknowledged it, so the pauses begin anew with each.
+            let has_changed = timeout(pause, leaders.changed()).await.is_ok();
+            pause = if has_changed { FIRST_RETRY } else { MAX_RETRY.min(2 * pause) };
         }
         Err(ProposeError::NoLeader(limit))
     }
@@ -238,5 +239,6 @@ fn not_leader(to: &ForwardToLeader<TypeConfig>) -> Refusal {
 
 /// Largest command, in bytes: a leaf of sled's tree full of them stays below its limit for a page.
 pub const MAX_COMMAND_BYTES: usize = 32 << 10;
-/// Pause before asking again, unless the leader changes first.
-const RETRY: Duration = Duration::from_millis(20);
+/// Pauses before asking again, unless the leader changes first.
+const FIRST_RETRY: Duration = Duration::from_millis(1);
+const MAX_RETRY: Duration = Duration::from_millis(20);

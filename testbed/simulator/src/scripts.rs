@@ -25,6 +25,8 @@ pub(crate) enum Script {
     IsolatedOwner,
     /// After the leader has frozen, the other nodes answer again as soon as the election is over
     FrozenLeader,
+    /// A killed leader's switch is answered again after the messages of an election, also if one voter notices late
+    KilledLeader,
     /// After all nodes have restarted, a switch that cannot reach its owner is served within 5 s
     ColdStart,
     /// Moves and drains avoid a node that stalls
@@ -60,6 +62,7 @@ impl Script {
             Self::MovedFlood => moved_flood(&*start(1, BOUNDED).await?).await,
             Self::IsolatedOwner => isolated_owner(&*start(1, "").await?).await,
             Self::FrozenLeader => frozen_leader(&*start(1, "").await?).await,
+            Self::KilledLeader => killed_leader(&*start(1, "").await?).await,
             Self::ColdStart => cold_start(&*start(1, "").await?).await,
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
@@ -129,6 +132,27 @@ async fn frozen_leader(lab: &Lab) -> Verdict {
     ensure(read < timing.election_max, format!("a read took {read:.3?}"))?;
     // The election and the first renewals take only their messages.
     let limit = timing.election_min + Duration::from_millis(15);
+    Ok(ensure(waited < limit, format!("answered again after {waited:.3?}"))?)
+}
+
+async fn killed_leader(lab: &Lab) -> Verdict {
+    let (switch, killed) = (&lab.switches[0], leader(&lab.whole().await?));
+    place(lab, killed).await?;
+    switch.set_rate(1_000);
+    switch.answers(500).await?;
+    // Only the next leader is then a standby, and its request for the switch is the first of its term.
+    let late = others(lab, killed)[1];
+    switch.redial_slowly();
+    switch.cut(late.0.into());
+    switch.answers(500).await?;
+    let since = now();
+    engine::with(move |engine| engine.machine(late).freezes += 1).await;
+    lab.cluster.kill(killed, false).await;
+    sleep(Duration::from_millis(3)).await;
+    engine::with(move |engine| engine.machine(late).freezes -= 1).await;
+    let waited = Duration::from_micros(switch.recovery_us(since).await?);
+    // Messages and disks take about 25 ms, and each needless pause would add 10 or more.
+    let limit = Duration::from_millis(32);
     Ok(ensure(waited < limit, format!("answered again after {waited:.3?}"))?)
 }
 

@@ -161,6 +161,11 @@ fn leases_return_right_after_an_election() {
 }
 
 #[test]
+fn a_killed_leader_is_replaced_without_a_pause() {
+    assert!(simulator("script killed-leader").starts_with("passed"));
+}
+
+#[test]
 fn a_cold_start_does_not_wait_long_for_an_owner_that_is_cut_off() {
     assert!(simulator("script cold-start").starts_with("passed"));
 }
