@@ -1,5 +1,6 @@
 //! The load that all sessions of a node cause together.
 
+use migration::seat::LongestWait;
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
@@ -12,8 +13,7 @@ pub struct Load {
     permille: AtomicU32,
     /// When the guest last answered a packet-in of any switch, in microseconds since the node started.
     guest_answered_us: AtomicU64,
-    /// The longest wait that a session has lately reported, and when.
-    longest_wait: Mutex<Option<(Duration, Instant)>>,
+    longest_wait: Mutex<LongestWait<Instant>>,
     /// Whether a session has shed packet-ins in this window.
     has_shed: AtomicBool,
     /// Whether a switch has sent more than its session reads.
@@ -21,9 +21,6 @@ pub struct Load {
     /// When the packet-ins that backlogs have shed are paid for, in microseconds since the node started.
     shed_until_us: AtomicU64,
 }
-
-/// How long a reported wait counts. A session with a backlog reports every 100 ms.
-const WAIT_TTL: Duration = Duration::from_millis(250);
 
 /// The backlogs of a node shed one packet-in in this time at most. Beyond that rate, reading a flood
 /// would take the processor from the applications that answer it.
@@ -51,10 +48,7 @@ impl Load {
 
     /// Records how long the oldest packet-in of a switch has waited.
     pub(crate) fn note_wait(&self, wait: Duration) {
-        let mut longest = self.longest_wait.lock();
-        if longest.is_none_or(|(known, at)| wait >= known || at.elapsed() >= WAIT_TTL / 2) {
-            *longest = Some((wait, Instant::now()));
-        }
+        self.longest_wait.lock().note(wait, Instant::now());
     }
 
     /// Records that a session has shed packet-ins.
@@ -77,8 +71,7 @@ impl Load {
 
     /// Returns the longest wait of a packet-in at this node, if any waits.
     pub fn waiting(&self) -> Option<Duration> {
-        let recent = self.longest_wait.lock().filter(|(_, at)| at.elapsed() < WAIT_TTL);
-        recent.map(|(wait, _)| wait)
+        self.longest_wait.lock().get(Instant::now())
     }
 
     /// Returns whether a session has shed packet-ins since the last call.

@@ -74,7 +74,7 @@ impl Ownership {
     pub(super) fn served(&self) -> Loads {
         let mut served = BTreeMap::new();
         for switch in self.switches.values() {
-            if let Some(owner) = switch.owner.filter(|owner| switch.connected.contains_key(owner)) {
+            if let Some(owner) = switch.connected_owner() {
                 *served.entry(owner).or_default() += 1;
             }
         }
@@ -87,7 +87,7 @@ impl Ownership {
         let mut loads = BTreeMap::new();
         for switch in self.switches.values() {
             let coming = switch.migration.and_then(|id| self.migrations.get(&id));
-            let serves = switch.owner.filter(|owner| switch.connected.contains_key(owner));
+            let serves = switch.connected_owner();
             let first = |migration: &Migration| migration.candidates[0];
             if let Some(node) = coming.map(first).or(serves) {
                 *loads.entry(node).or_default() += 1;

@@ -72,6 +72,11 @@ pub struct Switch {
 }
 
 impl Switch {
+    /// Returns its owner, if that has a session with it.
+    pub(super) fn connected_owner(&self) -> Option<NodeId> {
+        self.owner.filter(|owner| self.connected.contains_key(owner))
+    }
+
     /// Returns whether this record says all that `node` saw of the switch, elections apart.
     pub(super) fn knows(&self, node: NodeId, seen: &Sighting) -> bool {
         self.connected.get(&node) == Some(&seen.identity)

@@ -74,8 +74,7 @@ impl Ownership {
         dpid: Dpid,
         switch: &'a Switch,
     ) -> impl Iterator<Item = NodeId> + 'a {
-        self.planned(dpid, switch)
-            .chain(switch.owner.filter(|owner| switch.connected.contains_key(owner)))
+        self.planned(dpid, switch).chain(switch.connected_owner())
     }
 }
 

@@ -63,6 +63,8 @@ pub use delivery::{CopiesNote, Unconfirmed};
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
 pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};
+#[doc(hidden)]
+pub use hand_over::LongestWait;
 pub use hand_over::{Party, hesitation};
 pub use io::{Disposition, Excess, Forger, Io, Refused, SeatEvent, SwitchStatus, Timer};
 pub use marker::{Marker, Reading};

@@ -5,11 +5,13 @@
 mod finish;
 mod handed;
 mod joining;
+mod longest_wait;
 mod markers;
 mod party;
 mod rivals;
 mod transfer;
 
+pub use longest_wait::LongestWait;
 pub use party::Party;
 pub use rivals::hesitation;
 pub(super) use transfer::{earlier_packets, encode};

@@ -153,7 +153,7 @@ impl<'a> Simulation<'a> {
             has_sessions: at < setting.min_nodes,
             turns: VecDeque::new(),
             busy_until: None,
-            longest_wait: (0, 0),
+            longest_wait: Default::default(),
             dead_at: 0,
             answers_until: 0,
         };

@@ -44,7 +44,7 @@ struct Move {
     record: Migration,
     stage: Stage,
     /// The wait at each candidate when it began.
-    waits: BTreeMap<NodeId, u64>,
+    waits: BTreeMap<NodeId, Duration>,
     open_us: u64,
 }
 
@@ -123,7 +123,8 @@ impl Simulation<'_> {
             started_at_ms: requested_at / MS,
             ..Migration::default()
         };
-        let waits = candidates.iter().map(|it| (*it, self.node(it.0).waiting(self.now))).collect();
+        let wait = |it: &NodeId| self.node(it.0).longest_wait.get(self.time()).unwrap_or_default();
+        let waits = candidates.iter().map(|it| (*it, wait(it))).collect();
         let mut it = Move {
             order,
             record,
@@ -393,7 +394,7 @@ impl Medium for Hops<'_, '_> {
 
     fn hesitation_us(&self, node: NodeId) -> u64 {
         let waits = &self.it.waits;
-        let excess = waits[&node] - waits.values().min().unwrap_or(&0);
-        migration::seat::hesitation(Duration::from_nanos(excess)).as_micros() as u64
+        let excess = waits[&node] - waits.values().copied().min().unwrap_or_default();
+        migration::seat::hesitation(excess).as_micros() as u64
     }
 }

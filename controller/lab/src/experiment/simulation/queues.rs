@@ -2,7 +2,9 @@
 
 use crate::harness::Ledger;
 use balance::{Demand, Moved};
+use migration::seat::LongestWait;
 use std::collections::VecDeque;
+use std::time::Duration;
 
 /// A switch, and what its owner knows of it. Times are nanoseconds.
 pub(super) struct Switch {
@@ -39,12 +41,8 @@ pub(super) struct Node {
     pub(super) turns: VecDeque<usize>,
     /// When that turn ends.
     pub(super) busy_until: Option<u64>,
-    /// The longest wait of a packet-in that its recent ticks have seen, and when.
-    pub(super) longest_wait: (u64, u64),
+    pub(super) longest_wait: LongestWait<Duration>,
 }
-
-/// How long a real node remembers such a wait.
-const WAIT_TTL: u64 = 250 * super::MS;
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum State {
@@ -85,17 +83,9 @@ impl Node {
 
     /// Looks at the waits, as the sessions of a real node do at each tick.
     pub(super) fn note_waits(&mut self, switches: &[Switch], now: u64) {
-        let (known, at) = self.longest_wait;
-        let longest = self.turns.iter().map(|it| switches[*it].waited(now)).max();
-        if let Some(wait) = longest.filter(|it| *it >= known || now - at >= WAIT_TTL / 2) {
-            self.longest_wait = (wait, now);
+        if let Some(wait) = self.turns.iter().map(|it| switches[*it].waited(now)).max() {
+            self.longest_wait.note(Duration::from_nanos(wait), Duration::from_nanos(now));
         }
-    }
-
-    /// Returns the wait that it tells its rivals in a race.
-    pub(super) fn waiting(&self, now: u64) -> u64 {
-        let (wait, at) = self.longest_wait;
-        if now - at < WAIT_TTL { wait } else { 0 }
     }
 
     /// Takes a switch out of the turns, also out of the present one.
