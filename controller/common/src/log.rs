@@ -11,8 +11,12 @@ use migration::ownership::{Command, Op, Refusal, Reply};
 use migration::seat::HandOver;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
+
+/// How long a repeatable command waits for a new leader. Later repeats are left to its sender.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A cheap handle to the log.
 #[derive(Clone)]
@@ -113,7 +117,7 @@ impl Log {
 
     /// Proposes `op` until the log answers. A move that is made or under way is not asked for again.
     async fn insist(&self, mut op: Op) -> Result<(), String> {
-        const RETRY_AFTER: std::time::Duration = std::time::Duration::from_millis(100);
+        const RETRY_AFTER: Duration = Duration::from_millis(100);
         loop {
             if let Op::Open(request) = &mut op {
                 if self.consensus.read(|state| request.is_met(state)) {
@@ -158,14 +162,44 @@ impl Log {
     pub fn propose_in_background(&self, op: Op) -> JoinHandle<()> {
         let log = self.clone();
         self.runtime.spawn(async move {
-            match log.propose(op).await {
-                Ok(Reply { result: Err(refusal), .. }) => {
-                    tracing::info!(target: log_target::CLUSTER_LOG, %refusal, "the log refused a step of a migration");
+            log.report(op).await;
+        })
+    }
+
+    /// As [`Self::propose_in_background`], for a command that may be applied twice. If the leader fails, its successor is asked at once.
+    #[doc(hidden)]
+    pub fn propose_repeatable(&self, op: Op) -> JoinHandle<()> {
+        let (log, mut leaders) = (self.clone(), self.consensus.leader());
+        self.runtime.spawn(async move {
+            let asked = leaders.borrow().node;
+            let is_replaced = async {
+                let successor = leaders.wait_for(|it| it.node.is_some() && it.node != asked);
+                matches!(tokio::time::timeout(SUCCESSOR_TIMEOUT, successor).await, Ok(Ok(_)))
+            };
+            tokio::select! {
+                biased;
+                true = log.report(op.clone()) => {}
+                true = is_replaced, if asked.is_some() => {
+                    log.report(op).await;
                 }
-                Ok(_) => {}
-                Err(error) => tracing::warn!(target: log_target::CLUSTER_LOG, %error, "a step of a migration is not in the log yet"),
+                else => {}
             }
         })
+    }
+
+    /// Proposes `op` and logs a failure; returns whether the log has answered.
+    async fn report(&self, op: Op) -> bool {
+        let reply = self.propose(op).await;
+        match &reply {
+            Ok(Reply { result: Err(refusal), .. }) => {
+                tracing::info!(target: log_target::CLUSTER_LOG, %refusal, "the log refused a step of a migration");
+            }
+            Ok(_) => {}
+            Err(error) => {
+                tracing::warn!(target: log_target::CLUSTER_LOG, %error, "a step of a migration is not in the log yet");
+            }
+        }
+        reply.is_ok()
     }
 
     async fn measured<R>(&self, proposal: impl Future<Output = R>) -> R {

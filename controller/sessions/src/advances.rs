@@ -24,7 +24,7 @@ impl Advances {
             while receiver.recv_many(&mut steps, usize::MAX).await > 0 {
                 let ops = entries(std::mem::take(&mut steps), log.consensus.read(Ownership::level));
                 let mut proposals: Vec<_> =
-                    ops.into_iter().map(|op| log.propose_in_background(op)).collect();
+                    ops.into_iter().map(|op| log.propose_repeatable(op)).collect();
                 if let Some(last) = proposals.pop() {
                     // The proposal goes on either way.
                     let _ = timeout(MAX_DELAY, last).await;

@@ -27,6 +27,8 @@ pub(crate) enum Script {
     FrozenLeader,
     /// A killed leader's switch is answered again after the messages of an election, also if one voter notices late
     KilledLeader,
+    /// A move whose commit has gone to a frozen leader continues as soon as the election is over
+    FrozenCommit,
     /// After all nodes have restarted, a switch that cannot reach its owner is served within 5 s
     ColdStart,
     /// Moves and drains avoid a node that stalls
@@ -63,6 +65,7 @@ impl Script {
             Self::IsolatedOwner => isolated_owner(&*start(1, "").await?).await,
             Self::FrozenLeader => frozen_leader(&*start(1, "").await?).await,
             Self::KilledLeader => killed_leader(&*start(1, "").await?).await,
+            Self::FrozenCommit => frozen_commit(&*start(1, "").await?).await,
             Self::ColdStart => cold_start(&*start(1, "").await?).await,
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
@@ -154,6 +157,25 @@ async fn killed_leader(lab: &Lab) -> Verdict {
     // Messages and disks take about 25 ms, and each needless pause would add 10 or more.
     let limit = Duration::from_millis(32);
     Ok(ensure(waited < limit, format!("answered again after {waited:.3?}"))?)
+}
+
+async fn frozen_commit(lab: &Lab) -> Verdict {
+    let (switch, frozen) = (&lab.switches[0], leader(&lab.whole().await?));
+    let [source, target] = others(lab, frozen)[..] else { unreachable!("there are three nodes") };
+    place(lab, source).await?;
+    switch.set_rate(500);
+    switch.answers(250).await?;
+    let marker = switch.trap(|moment| moment.what == What::Marker, || {});
+    let freeze = async {
+        marker.await.expect("the switch runs");
+        engine::with(move |engine| engine.machine(frozen).freezes += 1).await;
+    };
+    tokio::join!(place(lab, target), freeze).0?;
+    answered_once(&lab.switches).await?;
+    let pause = Duration::from_micros(VirtualSwitch::verdict([switch]).longest_gap_us);
+    let timing = consensus::Timing::default();
+    let election = timing.election_min - timing.heartbeat..timing.election_max;
+    Ok(ensure(election.contains(&pause), format!("the switch paused for {pause:.3?}"))?)
 }
 
 async fn isolated_owner(lab: &Lab) -> Verdict {

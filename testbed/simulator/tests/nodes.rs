@@ -166,6 +166,11 @@ fn a_killed_leader_is_replaced_without_a_pause() {
 }
 
 #[test]
+fn a_move_commits_right_after_an_election() {
+    assert!(simulator("script frozen-commit").starts_with("passed"));
+}
+
+#[test]
 fn a_cold_start_does_not_wait_long_for_an_owner_that_is_cut_off() {
     assert!(simulator("script cold-start").starts_with("passed"));
 }
