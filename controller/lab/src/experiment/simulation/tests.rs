@@ -149,7 +149,7 @@ fn the_steps_of_a_large_run_share_entries_and_every_move_ends() {
 fn more_candidates_do_not_lengthen_the_slowest_moves_of_the_example_bursts() {
     let p99_ms = ["1", "2", "3", "4"].map(|candidates| {
         let example = include_str!("../examples/bursts.yaml");
-        let results = run(&example.replace("[1, 2, 4]", candidates).replace("20s", "1m"));
+        let results = run(&example.replace("[1, 2, 4]", candidates).replace("20s", "4m"));
         quantile_ms(&sorted(results.migrations.iter().filter_map(|row| row.total_us)), 0.99)
             .unwrap()
     });
