@@ -169,6 +169,13 @@ impl Ledger {
         self.open.unanswered().map(|(_, packet)| (packet.raised_at, packet.recipients))
     }
 
+    /// Returns the last packet-ins, newest first, that were answered after `since` microseconds.
+    pub(crate) fn answered_since(&self, since: u64) -> impl Iterator<Item = u64> {
+        let answers =
+            self.open.packets().rev().filter_map(|(number, it)| Some((number, it.first?.at)));
+        answers.map_while(move |(number, at)| (at > since).then_some(number))
+    }
+
     /// Returns when packet-ins were answered for the second time, in microseconds.
     pub fn answered_again(&self) -> impl Iterator<Item = u64> {
         self.open.packets().filter_map(|(_, packet)| Some(packet.repeats.first()?.at))

@@ -27,6 +27,8 @@ pub struct Admin {
     limit: Duration,
     /// The nodes that the run itself has made fail. A wait for one of them would delay the run's moves and records.
     pub(crate) struck: watch::Receiver<Vec<u64>>,
+    /// The nodes that were struck when the last move was requested, if the asked node has reported its end.
+    struck_at_last_move: Option<Vec<u64>>,
     /// The options of each move.
     pub(crate) options: MigrateRequest,
 }
@@ -39,7 +41,7 @@ impl Admin {
     ) -> Self {
         let (struck, rule) = (watch::channel(Vec::new()).1, Rule::default().name().to_owned());
         let options = MigrateRequest { rule, ..MigrateRequest::default() };
-        Self { nodes, client: None, tls, limit, struck, options }
+        Self { nodes, client: None, tls, limit, struck, struck_at_last_move: None, options }
     }
 
     /// Waits for a leader and for running moves, and makes those that `protocol` needs first. Returns the roles at the switch with this index.
@@ -54,7 +56,12 @@ impl Admin {
                 "a leader, and the end of the last move",
                 LONG + self.limit,
                 async || {
-                    let all = self.switches(true).await?;
+                    // A linearizable read takes one to two round trips, so the moves of two runs would meet different packet-ins.
+                    let is_current = self
+                        .struck_at_last_move
+                        .take()
+                        .is_some_and(|it| it == *self.struck.borrow());
+                    let all = self.switches(!is_current).await?;
                     ensure(all.iter().all(|it| it.migration.is_none()), "a move runs")?;
                     let roles = |it: &Switch| {
                         let is_equal = |node| it.equals.contains(&node);
@@ -89,6 +96,7 @@ impl Admin {
             actor: "experiment".to_owned(),
             ..self.options.clone()
         };
+        let struck = self.struck.borrow().clone();
         let failed = |status: tonic::Status| Failure::new("migrate", status.message());
         let mut updates = self
             .ask(async |client| client.migrate(request).await.map_err(failed))
@@ -99,7 +107,8 @@ impl Admin {
             while updates.message().await.map_err(failed)?.is_some_and(|it| it.outcome.is_none()) {}
             Ok(())
         });
-        ended.await.or_else(|failure| if self.is_struck(asked) { Ok(()) } else { Err(failure) })
+        let ended = ended.await.inspect(|()| self.struck_at_last_move = Some(struck));
+        ended.or_else(|failure| if self.is_struck(asked) { Ok(()) } else { Err(failure) })
     }
 
     pub(super) async fn switches(&mut self, linearizable: bool) -> Result<Vec<Switch>, Failure> {

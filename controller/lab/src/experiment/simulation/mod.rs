@@ -47,6 +47,8 @@ pub(super) struct Simulation<'a> {
     log: Ownership,
     /// The node that the experiment asks for moves.
     asked: u64,
+    /// Whether no fault has begun or ended since it was last asked.
+    is_asked_current: bool,
     /// Whether nodes have leases, without which they answer nothing.
     has_majority: bool,
     /// When a failed leader has its successor, and the time in which all leases have ended for want of one.
@@ -99,7 +101,7 @@ const USUAL_CAPACITY: u32 = 200_000;
 const MESSAGE_BYTES: usize = 100;
 
 /// What a result of the model does not contain.
-pub(super) const LEFT_OUT: &str = "processors and disks apart from `overheads`, the traffic of standbys and of the log, repeated and shed packet-ins, timeouts of migrations, and the random parts of elections";
+pub(super) const LEFT_OUT: &str = "processors and disks apart from `overheads`, the traffic of standbys and of the log, shed packet-ins, timeouts of migrations, the time that a killed process needs to end, and the random parts of elections";
 
 /// Refuses what has no model.
 pub(super) fn check(setting: &Setting, case: &Case) -> Result<(), String> {
@@ -140,6 +142,7 @@ impl<'a> Simulation<'a> {
             hops: setting.nodes().map(|node| hop(at, node)).collect(),
             ledger: Ledger::new(usize::MAX),
             queue: VecDeque::new(),
+            unconfirmed: Vec::new(),
             held_by: None,
             begun: 0,
             arrived: 0,
@@ -173,6 +176,7 @@ impl<'a> Simulation<'a> {
             nodes: setting.network.nodes.iter().enumerate().map(node).collect(),
             log: log::first_state(setting),
             asked: 1,
+            is_asked_current: false,
             turn: None,
             has_majority: true,
             elected_at: 0,
@@ -340,6 +344,7 @@ impl<'a> Simulation<'a> {
     /// Stops the answers to a switch after those that are `begun`, until it is [given](Self::give) to a node.
     fn hold(&mut self, switch: usize, by: u64, begun: usize) {
         let it = &mut self.switches[switch];
+        it.unconfirmed.clear();
         it.begun = if it.held_by.replace(by).is_none() { begun } else { 0 };
         if it.begun == 0 {
             let owner = it.owner;

@@ -1,7 +1,7 @@
 //! Nodes that fail, start and stop, and where their switches go.
 
 use super::moves::Order;
-use super::queues::{Node, State};
+use super::queues::{Node, State, Switch};
 use super::timing::Aftermath;
 use super::{Event, MS, Simulation, dpid};
 use crate::experiment::faults::{Change, Kind};
@@ -79,6 +79,7 @@ impl Simulation<'_> {
     }
 
     fn apply(&mut self, id: u64, change: Change) {
+        self.is_asked_current &= !matches!(change, Change::Struck(_) | Change::Back(_));
         let (state, after): (fn(u64) -> State, _) = match change {
             // It has no other node to be cut off from.
             Change::Struck(Kind::Isolate) if self.nodes.len() == 1 => return,
@@ -111,6 +112,11 @@ impl Simulation<'_> {
     /// Plans what follows a failure; returns the time until the node's switches are taken.
     fn strike(&mut self, id: u64, kind: Kind) -> u64 {
         self.nodes[id as usize - 1].state = State::Failed(u64::MAX);
+        for switch in 0..self.switches.len() {
+            if self.switches[switch].owner == id {
+                self.switches[switch].unconfirmed = self.unconfirmed(switch);
+            }
+        }
         let Aftermath { elected, unleased, replaced, dead } =
             self.aftermath(id, kind == Kind::Kill);
         let (now, node) = (self.now, &mut self.nodes[id as usize - 1]);
@@ -135,8 +141,13 @@ impl Simulation<'_> {
     }
 
     pub(super) fn take_over(&mut self, switch: usize, heir: u64) {
-        if self.setting.delivery == Some(Delivery::BestEffort) {
-            self.switches[switch].queue.clear();
+        let Switch { queue, unconfirmed, .. } = &mut self.switches[switch];
+        match self.setting.delivery.unwrap_or(Delivery::AtLeastOnce) {
+            Delivery::BestEffort => queue.clear(),
+            Delivery::AtLeastOnce => {
+                unconfirmed.drain(..).for_each(|number| queue.push_front((number, self.now)))
+            }
+            Delivery::ExactlyOnce => {}
         }
         self.switches[switch].moved = Some(Moved { at_ms: self.now / MS, ..Moved::default() });
         self.give(switch, heir);

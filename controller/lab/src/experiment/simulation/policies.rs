@@ -36,7 +36,8 @@ impl Simulation<'_> {
             return self.plan(MS, Event::Turn);
         }
         self.turn = self.turns.next();
-        self.plan(self.read_time(), Event::Request);
+        let is_current = std::mem::replace(&mut self.is_asked_current, true);
+        self.plan(if is_current { 0 } else { self.read_time() }, Event::Request);
     }
 
     /// Ends the turn whose move is yet to be requested, if there is one.

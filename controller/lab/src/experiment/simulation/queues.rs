@@ -15,6 +15,8 @@ pub(super) struct Switch {
     pub(super) ledger: Ledger,
     /// The packet-ins that wait: their numbers, and when they arrived.
     pub(super) queue: VecDeque<(u64, u64)>,
+    /// Those that a failed owner has answered since its last checkpoint, newest first.
+    pub(super) unconfirmed: Vec<u64>,
     /// The winner of a hand-over, while that holds its packet-ins back.
     pub(super) held_by: Option<u64>,
     /// How many of them its source still answers.

@@ -99,6 +99,19 @@ fn packet_ins_are_lost_with_best_effort_or_without_a_majority() {
 }
 
 #[test]
+fn a_crash_repeats_the_answers_since_the_last_checkpoint() {
+    let repeated = |(rate, delivery)| {
+        let load = format!("load: {{kind: constant, rate: {rate}}}\ndelivery: {delivery}");
+        let fault = "faults: [{at: 1s, kill: 1}]\nduration: 2s\ncompare: {policy: none}";
+        let row = run(&format!("topology: ring,1\n{load}\n{fault}")).run;
+        assert_eq!(row.lost, 0);
+        row.repeated
+    };
+    let cases = [(200, "at-least-once"), (2_000, "at-least-once"), (200, "exactly-once")];
+    assert_eq!(cases.map(repeated), [10, 16, 0]);
+}
+
+#[test]
 fn a_dead_cluster_keeps_nothing_and_a_pool_replaces_a_node_only_with_a_majority() {
     let alone = run(
         "topology: ring,3\nnodes: 1\nfaults: [{at: 1s, kill: 1, for: 1s}]\ncompare: {policy: none}",
@@ -171,12 +184,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 40, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_run_repeats_exactly_and_answers_each_packet_in_once(seed: u32, at_ms in 0..9_000, fault in "(kill|freeze): (1|3|leader)",
+    fn a_run_repeats_exactly_and_keeps_its_delivery(seed: u32, delivery in "(at-least|exactly)-once", at_ms in 0..9_000, fault in "(kill|freeze): (1|3|leader)",
         policy in "policy: built-in, min_nodes: 3|candidates: 3|protocol: (direct|elasticon|erc-early|erc-precopy|erc-m2e-e2m)") {
-        let text = format!("topology: abilene\nnodes: 5\ncapacity: 30\nload: {{kind: day, rate: 60}}\nduration: 30s\nseed: {seed}\n\
+        let text = format!("topology: abilene\nnodes: 5\ncapacity: 30\nload: {{kind: day, rate: 60}}\nduration: 30s\nseed: {seed}\ndelivery: {delivery}\n\
             faults: [{{at: {at_ms}ms, {fault}, for: 1s}}]\ncompare: {{{policy}}}");
         let results = run(&text);
-        prop_assert!(results.run.lost + results.run.repeated == 0 && results.run.migrations > 0, "{:?}", results.run);
+        prop_assert!(results.run.lost == 0 && results.run.migrations > 0, "{:?}", results.run);
+        // A node of this capacity answers three packet-ins between two checkpoints.
+        prop_assert!(results.run.repeated <= if delivery == "exactly-once" { 0 } else { 3 }, "{:?}", results.run);
         prop_assert_eq!(format!("{results:?}"), format!("{:?}", run(&text)));
     }
 }

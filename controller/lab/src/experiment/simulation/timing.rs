@@ -25,6 +25,9 @@ pub(super) struct Aftermath {
 /// The time between the rounds of the leader's failure detector.
 const ROUND: u64 = 50 * MS;
 
+/// An owner sends a checkpoint after so many answers, or after a millisecond for each switch of the cluster, within these bounds.
+const CHECKPOINT: (usize, Range<u64>) = (32, 100 * MS..8_000 * MS);
+
 impl Simulation<'_> {
     /// Returns the time from a node's proposal until it is applied.
     pub(super) fn commit_time(&self, by: u64) -> u64 {
@@ -82,6 +85,14 @@ impl Simulation<'_> {
         let unleased =
             if self.unleased.contains(&self.now) { self.unleased.end - self.now } else { 0 };
         unleased + self.log_hop(self.leader(), by) + 4 * hop
+    }
+
+    /// Returns the packet-ins of a switch that its owner has answered since the last checkpoint.
+    pub(super) fn unconfirmed(&self, switch: usize) -> Vec<u64> {
+        let ((answers, bounds), it) = (CHECKPOINT, &self.switches[switch]);
+        let period = (self.switches.len() as u64 * MS).clamp(bounds.start, bounds.end);
+        let since = (self.now + it.hop(it.owner)).saturating_sub(period / 2);
+        it.ledger.answered_since(since / 1_000).take(answers / 2).collect()
     }
 
     /// Returns what follows now that a node has failed. A process that `has_ended` refuses connections, and any other is only silent.
