@@ -10,6 +10,8 @@ TIMES = [f"{name}_{quantile}_ms" for name in ("total", "pause", "response") for 
 OUTAGE = "response_max_ms"
 # Enough that the 95th percentile does not depend on the slowest one.
 MOVES = 25
+# One stall of the disk or the host changes the tail of a live run, so the median pair of runs is judged.
+REPETITIONS = 3
 
 
 def draw(seed: int) -> dict:
@@ -24,6 +26,7 @@ def draw(seed: int) -> dict:
     period_ms = 350 + between_ms * (17 if delays_log else 4)
     file = {
         "seed": seed,
+        "repetitions": REPETITIONS,
         "topology": f"ring,{2 * nodes}",
         "nodes": nodes,
         "delays": [*delays, {"from": "nodes", "to": "nodes", "delay": f"{between_ms}ms"}],
@@ -41,14 +44,15 @@ def draw(seed: int) -> dict:
 
 def differences(file: dict, live: Path, virtual: Path) -> list[str]:
     """Returns what differs: outcomes, the usual number of messages, and times by more than 20 % and 3 ms."""
-    runs = [pd.read_csv(it / "runs.csv").iloc[0] for it in (live, virtual)]
+    runs = [pd.read_csv(it / "runs.csv").set_index("repetition") for it in (live, virtual)]
     moves = [pd.read_csv(it / "migrations.csv") for it in (live, virtual)]
-    found = [f"{it} {runs[0][it]} and {runs[1][it]}" for it in ("aborted", "lost") if runs[0][it] != runs[1][it]]
+    found = [f"{it} {list(runs[0][it])} and {list(runs[1][it])}" for it in ("aborted", "lost") if any(runs[0][it] != runs[1][it])]
     messages = [it.messages.median() if len(it) else 0 for it in moves]
     if messages[0] != messages[1]:
         found.append(f"messages {messages[0]} and {messages[1]}")
     for column in TIMES + [OUTAGE] * ("faults" in file):
         real, modelled = (it[column] for it in runs)
-        if pd.isna(real) != pd.isna(modelled) or abs(real - modelled) > max(3, 0.2 * real):
-            found.append(f"{column} {real:.1f} and {modelled:.1f}")
+        excess = (modelled - real) / (0.2 * real).clip(lower=3)
+        if any(real.isna() != modelled.isna()) or abs(excess.fillna(0).median()) > 1:
+            found.append(f"{column} {list(real.round(1))} and {list(modelled.round(1))}")
     return found
