@@ -43,7 +43,7 @@ pub(super) struct Queue {
     allowed: Option<usize>,
     /// Whether answers pause, so that a source reaches its marker sooner.
     reads_ahead: bool,
-    /// Whether that pause lasts until the ports are probed.
+    /// Whether that pause lasts until the ports are probed. It then begins again if the gate closes and reopens.
     pub(super) awaits_probes: bool,
     /// The room since the backlog began to shed, until it is empty.
     reduced: Option<Room>,
@@ -167,7 +167,6 @@ impl Queue {
 
     pub(super) fn read_ahead(&mut self, reads_ahead: bool) {
         self.reads_ahead = reads_ahead;
-        self.awaits_probes &= reads_ahead;
     }
 
     /// Adds packet-ins that have just come.

@@ -31,6 +31,8 @@ pub(crate) enum Script {
     FrozenCommit,
     /// After all nodes have restarted, a switch that cannot reach its owner is served within 5 s
     ColdStart,
+    /// Packet-ins that wait for the probes of the ports outlast a lapse of the lease
+    LapseInProbes,
     /// Moves and drains avoid a node that stalls
     StallingNode,
     /// A move that would hold back too much is aborted, and loses nothing
@@ -67,6 +69,7 @@ impl Script {
             Self::KilledLeader => killed_leader(&*start(1, "").await?).await,
             Self::FrozenCommit => frozen_commit(&*start(1, "").await?).await,
             Self::ColdStart => cold_start(&*start(1, "").await?).await,
+            Self::LapseInProbes => lapse_in_probes(&*start(1, "").await?).await,
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
             Self::ResetMove => reset_move(&*start(1, "").await?).await,
@@ -116,6 +119,30 @@ async fn cold_start(lab: &Lab) -> Verdict {
     switch.answers(1).await?;
     let waited = now() - since;
     Ok(ensure(waited < crate::checks::MAX_OUTAGE, format!("served after {waited:.3?}"))?)
+}
+
+async fn lapse_in_probes(lab: &Lab) -> Verdict {
+    let (switch, owner) = (&lab.switches[0], leader(&lab.whole().await?));
+    place(lab, owner).await?;
+    switch.set_rate(1_000);
+    switch.answers(100).await?;
+    lab.cluster.members().into_iter().for_each(|machine| switch.cut(machine.0.into()));
+    // The owner is back by then. No node has watched the switch, so it probes the ports for half a second.
+    sleep(Duration::from_millis(100)).await;
+    ensure(master(switch)? == owner, "the switch has another owner")?;
+    switch.reset_ledger();
+    for machine in others(lab, owner) {
+        engine::with(move |engine| engine.machine(machine).freezes += 1).await;
+    }
+    sleep(consensus::Timing::default().lease).await;
+    for machine in others(lab, owner) {
+        engine::with(move |engine| engine.machine(machine).freezes -= 1).await;
+    }
+    ensure(switch.answered() == 0, "no packet-in has waited for the probes")?;
+    switch.answers(100).await?;
+    switch.quiesce(Duration::from_secs(1)).await;
+    let report = VirtualSwitch::verdict([switch]);
+    Ok(ensure((report.lost, report.twice) == (0, 0), report)?)
 }
 
 async fn frozen_leader(lab: &Lab) -> Verdict {

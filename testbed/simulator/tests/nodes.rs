@@ -166,6 +166,11 @@ fn a_killed_leader_is_replaced_without_a_pause() {
 }
 
 #[test]
+fn a_lapse_of_the_lease_does_not_end_the_wait_for_the_probes() {
+    assert!(simulator("script lapse-in-probes").starts_with("passed"));
+}
+
+#[test]
 fn a_move_commits_right_after_an_election() {
     assert!(simulator("script frozen-commit").starts_with("passed"));
 }

@@ -231,6 +231,9 @@ impl<A: App> Seat<A> {
         } else {
             self.gate.is_open()
         };
+        if self.app.has_probed() || self.gate.mode() == Mode::Discard {
+            self.gate.backlog_mut().awaits_probes = false;
+        }
         if ends {
             self.gate.backlog_mut().read_ahead(false);
             self.answer_backlog(out);

@@ -46,6 +46,7 @@ impl<A: App> Seat<A> {
         let mut refused = self.gate.take_unsent();
         refused.extend(self.hand_over.take_refused());
         self.gate.backlog_mut().read_ahead(false);
+        let has_waited = std::mem::take(&mut self.gate.backlog_mut().awaits_probes);
         let mut unanswered = VecDeque::new();
         if replays {
             unanswered = self.gate.backlog_mut().take_all();
@@ -82,8 +83,10 @@ impl<A: App> Seat<A> {
         let knows_ports = has_position && self.view.log.probed;
         if replays && !knows_ports && !is_first && !unanswered.is_empty() {
             self.await_probes();
-        } else if !self.view.log.probed && self.hand_over.moved_backlog().packets > 0 {
-            // The source may have been waiting for the probes. This call reads the source's state, which says whether they are over.
+        } else if has_waited
+            || (!self.view.log.probed && self.hand_over.moved_backlog().packets > 0)
+        {
+            // This node or the source may have been waiting for the probes. This call finds out whether they are over.
             self.with_app(out, |app, cx, commands| app.advance(cx, commands));
             self.await_probes();
         }
