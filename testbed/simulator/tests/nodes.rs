@@ -55,7 +55,7 @@ fn runs_issue_every_command_of_the_log() {
         ("broken-move", 4),
         ("blackout,tickets", 10),
         ("stall", 1),
-        ("stall", 4),
+        ("stall", 2),
         ("restart", 1),
         ("kill", 2),
         ("restore", 1),
