@@ -91,6 +91,11 @@ fn a_node_keeps_its_switches_if_it_loses_the_first_packet_of_a_new_connection() 
 }
 
 #[test]
+fn a_stalled_node_does_not_take_a_reset_for_a_refusal() {
+    simulator("run --episodes=3 --skip=3,4,5 --seed=960222");
+}
+
+#[test]
 fn a_node_behind_a_firewall_takes_no_switch_from_the_majority() {
     simulator("run --episodes=1 --only=reject --seed=20");
 }

@@ -3,6 +3,7 @@
 mod ambient;
 mod machine;
 mod network;
+mod refusals;
 mod system;
 
 pub(crate) use machine::MachineId;

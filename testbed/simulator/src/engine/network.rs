@@ -3,7 +3,7 @@
 //! turmoil has no clock, so its retransmission is turned off. A lost packet instead waits here for Linux's timeouts, and the later
 //! packets of its connection wait behind it.
 
-use super::MachineId;
+use super::{MachineId, refusals};
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::SocketAddr;
@@ -207,18 +207,25 @@ fn forget(stack: &EnterGuard, [local, peer]: [SocketAddr; 2]) {
 }
 
 fn hand_in(stack: &EnterGuard, [from, to]: [SocketAddr; 2], segment: TcpSegment) {
-    // turmoil never frees the port of a socket that is reset in its handshake. Left alone, the socket ends with its listener.
-    let is_opening = |it: &NetstatEntry| {
-        (it.local, it.peer, it.state) == (to, Some(from), Some(NetstatState::SynReceived))
-    };
-    if !(segment.flags.rst && turmoil_net::netstat(to.ip()).entries.iter().any(is_opening)) {
-        stack.deliver(Packet {
-            src: from.ip(),
-            dst: to.ip(),
-            ttl: 64,
-            payload: Transport::Tcp(segment),
-        });
+    if segment.flags.rst {
+        let sockets = turmoil_net::netstat(to.ip()).entries;
+        let is_in = |state| {
+            sockets.iter().any(|it| (it.local, it.peer, it.state) == (to, Some(from), Some(state)))
+        };
+        // turmoil never frees the port of a socket that is reset in its handshake. Left alone, the socket ends with its listener.
+        if is_in(NetstatState::SynReceived) {
+            return;
+        }
+        if is_in(NetstatState::SynSent) {
+            refusals::record(to.ip(), from);
+        }
     }
+    stack.deliver(Packet {
+        src: from.ip(),
+        dst: to.ip(),
+        ttl: 64,
+        payload: Transport::Tcp(segment),
+    });
 }
 
 /// Linux's first retransmission timeouts, which double with each loss.

@@ -1,6 +1,6 @@
 //! Answers the calls of [`platform`] for the machine whose turn it is.
 
-use super::ambient;
+use super::{ambient, refusals};
 use parking_lot::Mutex;
 use platform::simulated::{self, Pending};
 use std::cell::RefCell;
@@ -55,7 +55,7 @@ impl simulated::Machine for System {
     }
 
     fn connect(&self, address: SocketAddr) -> Pending<'_, io::Result<Box<dyn simulated::Stream>>> {
-        Box::pin(async move { Connection::boxed(TcpStream::connect(address).await?) })
+        Box::pin(async move { Connection::boxed(refusals::connect(address).await?) })
     }
 
     fn sync(&self) -> Pending<'_, ()> {
