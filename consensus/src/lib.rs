@@ -37,7 +37,6 @@ mod pace;
 mod probes;
 mod progress;
 mod propose;
-mod raft_wire;
 mod recovery;
 mod renewal;
 mod runs;
