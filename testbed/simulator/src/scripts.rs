@@ -127,7 +127,7 @@ async fn lapse_in_probes(lab: &Lab) -> Verdict {
     switch.set_rate(1_000);
     switch.answers(100).await?;
     lab.cluster.members().into_iter().for_each(|machine| switch.cut(machine.0.into()));
-    // The owner is back by then. No node has watched the switch, so it probes the ports for half a second.
+    // The owner reconnects within this time. No node has watched the switch, so the owner probes the ports for half a second.
     sleep(Duration::from_millis(100)).await;
     ensure(master(switch)? == owner, "the switch has another owner")?;
     switch.reset_ledger();
