@@ -74,6 +74,7 @@ impl Config {
             cluster_name: "baton".to_owned(),
             // `pace` sends heartbeats and `election` starts elections, so openraft's intervals are only deadlines.
             enable_tick: false,
+            enable_elect: false,
             heartbeat_interval: millis(HEARTBEAT_TIMEOUT),
             election_timeout_min: millis(VOTE_TIMEOUT),
             // For this long after a heartbeat, openraft votes only if `election` overrides it.
@@ -88,7 +89,7 @@ impl Config {
             replication_lag_threshold: self.snapshot_every + self.snapshot_every / 5,
             max_payload_entries: MAX_ENTRIES_PER_APPEND,
             install_snapshot_timeout: millis(SNAPSHOT_TIMEOUT),
-            backoff: "50ms 100ms 200ms ...200ms".to_owned(),
+            backoff: Some("50ms 100ms 200ms ...200ms".to_owned()),
             ..openraft::Config::default()
         }
         .validate()

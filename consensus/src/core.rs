@@ -175,7 +175,8 @@ impl Core {
         }
         let members = server.membership_config.nodes();
         self.peers.locate(members.map(|(&id, member)| (NodeId(id), member.addr.clone())));
-        self.peers.set_non_voters(server.membership_config.membership().learner_ids().collect());
+        self.peers
+            .set_non_voters(server.membership_config.membership().non_write_voter_ids().collect());
         let node = server.current_leader.map(NodeId);
         let leader =
             Leader { node, term: server.vote.leader_id.term, is_me: node == Some(self.node) };

@@ -1,7 +1,7 @@
 //! Decides when this node stands for election, and when it refuses to vote because its leader is alive.
 //!
 //! openraft's timeouts cannot change while it runs, and it also uses them as deadlines of calls. So they are all generous, its
-//! ticker is off, and this module applies the timing in force:
+//! timers are off, and this module applies the timing in force:
 //!
 //! ```text
 //!  silence of the leader:  0 ........ election_max / 2 ........ election_min .. election_max
@@ -16,12 +16,13 @@
 use crate::client::{self, Lane};
 use crate::clock::Instant;
 use crate::core::Core;
+use crate::raft_wire::VoteRequest;
 use crate::set_back::{Poll, PreVote};
 use crate::types::{TypeConfig, Vote};
 use migration::NodeId;
 use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::raft::{VoteRequest, VoteResponse};
+use openraft::raft::VoteResponse;
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -170,7 +171,7 @@ async fn pre_vote(core: &Arc<Core>) -> bool {
     let term = vote.map_or(0, |vote| vote.leader_id.term) + 1;
     let request = VoteRequest::new(Vote::new(term, core.node.0), core.log.last_id());
     let ask = |&member: &u64| {
-        let (core, request) = (core.clone(), request.clone());
+        let core = core.clone();
         async move { (member, core.would_vote(NodeId(member), request).await) }
     };
     let candidate = core.node.0;
@@ -190,7 +191,7 @@ async fn pre_vote(core: &Arc<Core>) -> bool {
             .server()
             .membership_config
             .membership()
-            .learner_ids()
+            .non_write_voter_ids()
             .filter(|&member| member != candidate)
         {
             calls.spawn(ask(&member));
@@ -229,11 +230,7 @@ async fn take_answer(calls: &mut JoinSet<(u64, Result<PreVote, Status>)>, poll: 
 }
 
 impl Core {
-    async fn would_vote(
-        &self,
-        voter: NodeId,
-        request: VoteRequest<TypeConfig>,
-    ) -> Result<PreVote, Status> {
+    async fn would_vote(&self, voter: NodeId, request: VoteRequest) -> Result<PreVote, Status> {
         let unknown = || Status::not_found("its address is unknown");
         let address = self.peers.address_of(voter).ok_or_else(unknown)?;
         let mut peer = self.peers.to(voter, &address, Lane::Urgent)?;
@@ -256,10 +253,7 @@ impl Core {
     }
 
     /// Answers a pre-vote from memory.
-    pub(crate) fn answer_pre_vote(
-        &self,
-        request: &VoteRequest<TypeConfig>,
-    ) -> VoteResponse<TypeConfig> {
+    pub(crate) fn answer_pre_vote(&self, request: &VoteRequest) -> VoteResponse<TypeConfig> {
         let vote = self.log.promise().unwrap_or_else(|| Vote::new(0, self.node.0));
         let last = self.log.last_id();
         let granted = !self.has_live_leader()

@@ -1,12 +1,13 @@
 //! Checks the types that this crate stores and sends against the released formats.
 
+use crate::raft_wire::{AppendEntriesResponse, Replicated, VoteRequest};
 use crate::types::{Entry, LogId, SnapshotMeta, TypeConfig, Vote};
 use crate::wire::{Ask, Refusal, Renew, Renewed, SnapshotHead};
 use formats::Formats;
 use migration::ownership::{Level, Reply};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteResponse,
 };
 use std::path::Path;
 
@@ -20,10 +21,12 @@ fn formats() {
         .with::<SnapshotMeta>("snapshot description");
     let sent = stored
         .with::<AppendEntriesRequest<TypeConfig>>("append")
-        .with::<AppendEntriesResponse<TypeConfig>>("append answer")
-        .with::<VoteRequest<TypeConfig>>("vote request")
+        .with::<AppendEntriesResponse>("append answer")
+        .with::<Replicated>("replicate answer")
+        .with::<VoteRequest>("vote request")
         .with::<VoteResponse<TypeConfig>>("vote answer")
         .with::<TransferLeaderRequest<TypeConfig>>("transfer")
+        .with::<TransferLeaderResponse<TypeConfig>>("transfer answer")
         .with::<SnapshotHead>("snapshot head")
         .with::<SnapshotResponse<TypeConfig>>("snapshot answer")
         .with::<Renew>("renew")

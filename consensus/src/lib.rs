@@ -37,6 +37,7 @@ mod pace;
 mod probes;
 mod progress;
 mod propose;
+mod raft_wire;
 mod recovery;
 mod renewal;
 mod runs;

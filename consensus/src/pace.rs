@@ -1,4 +1,4 @@
-//! Sends the leader's heartbeats. openraft's ticker is off: it would wake several times per heartbeat even when nothing is due.
+//! Sends the leader's heartbeats. openraft's timer is off: its interval is fixed, and is also the deadline of a call.
 //!
 //! While the log does not grow, heartbeats come as often as leases are renewed, but at least half as often as configured. Other
 //! periodic work waits for them ([`Core::rest`]), so that an idle node wakes once for all of it.

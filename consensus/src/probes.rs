@@ -5,10 +5,10 @@ use crate::client::Lane;
 use crate::clock::Instant;
 use crate::core::Core;
 use crate::proto::Envelope;
+use crate::raft_wire::VoteRequest;
 use crate::tasks::Tasks;
-use crate::types::{TypeConfig, Vote};
+use crate::types::Vote;
 use migration::NodeId;
-use openraft::raft::VoteRequest;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -71,7 +71,7 @@ fn probe_disk(dir: &Path, file: Option<File>) -> Option<File> {
 /// Sends a padded pre-vote, which every release answers from memory.
 async fn probe_link(core: Arc<Core>, run @ (node, _): (NodeId, u64)) -> Option<()> {
     let mut peer = core.peers.to(node, &core.peers.address_of(node)?, Lane::Snapshot).ok()?;
-    let request = VoteRequest::<TypeConfig>::new(Vote::new(0, core.node.0), None);
+    let request = VoteRequest::new(Vote::new(0, core.node.0), None);
     let padded = Envelope { padding: vec![0; PADDING_BYTES], ..peer.seal(&request).ok()? };
     peer.client.pre_vote(padded).await.ok()?;
     core.progress().unanswered.remove(&run).map(drop)

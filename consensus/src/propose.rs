@@ -220,10 +220,10 @@ pub(crate) fn write_refusal(error: RaftError<TypeConfig, ClientWriteError<TypeCo
     };
     match api {
         ClientWriteError::ForwardToLeader(to) => not_leader(&to),
-        // Nothing was done; the change before it is over soon.
-        ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_)) => {
-            Refusal::NotLeader(None)
-        }
+        // Nothing was done; the change before it, or the leader's first entry, commits soon.
+        ClientWriteError::ChangeMembershipError(
+            ChangeMembershipError::InProgress(_) | ChangeMembershipError::UncommittedLeaderLog(_),
+        ) => Refusal::NotLeader(None),
         ClientWriteError::LogEntryDiscarded(_) => Refusal::Unknown("the leader changed".to_owned()),
         other => Refusal::Never(other.to_string()),
     }

@@ -1,7 +1,7 @@
 //! Answered heartbeats, which prove that this node still led when it sent them.
 //!
-//! openraft also takes answers on the pipelined log stream as such proof. It matches those by log position, so a delayed answer
-//! confirms a later request without entries, and a deposed leader would serve a stale read. A heartbeat has its own answer.
+//! openraft also takes answers on the pipelined log stream as such proof, and matches those to requests by log position. A
+//! heartbeat has its own answer, so reads and transfers of the leadership do not depend on that matching.
 
 use crate::clock::Instant;
 use crate::types::LeaderId;
@@ -17,7 +17,9 @@ impl Confirmations {
     /// Records that `node` has accepted a heartbeat of `leader`.
     pub(super) fn record(&self, node: u64, leader: LeaderId, sent: Instant) {
         self.0.send_modify(|all| {
-            all.insert(node, (leader, sent));
+            // A heartbeat of an earlier leadership may be answered last.
+            let known = all.entry(node).or_insert((leader, sent));
+            *known = (leader, sent).max(*known);
         });
     }
 
@@ -55,6 +57,7 @@ mod tests {
         let mut wait = pin!(confirmations.wait(leader, since, &joint));
         for (node, of, sent, is_confirmed) in [
             (4, leader, since, false),
+            (4, earlier, since, false),
             (2, leader, before, false),
             (3, earlier, since, false),
             (2, leader, since, true),

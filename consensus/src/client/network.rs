@@ -6,6 +6,7 @@ use super::revocable::revocable;
 use super::stream::{RequestStream, Topic};
 use crate::clock::Instant;
 use crate::proto::{Envelope, Payload};
+use crate::raft_wire::{self, Replicated};
 use crate::types::{Snapshot, TypeConfig, Vote};
 use crate::wire::{self, SnapshotHead};
 use migration::NodeId;
@@ -13,11 +14,12 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{
     NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable,
 };
-use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
-use openraft::raft::StreamAppendError;
+use openraft::network::{
+    RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential,
+};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{BasicNode, OptionalSend};
 use serde::Serialize;
@@ -25,12 +27,13 @@ use serde::de::DeserializeOwned;
 use std::future::Future;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+use tokio::time::timeout;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Code, Response, Status};
 
 type RpcError = RPCError<TypeConfig>;
 /// Answers to requests to append, in the order of the requests.
-type Appended<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RpcError>>;
+type Appended<'a> = BoxStream<'a, Result<AppendResult<TypeConfig>, RpcError>>;
 
 /// Makes the clients that openraft asks for.
 #[derive(Clone, Debug)]
@@ -98,42 +101,10 @@ impl Client {
         self.peers.to(self.target, address, lane).map_err(|status| rpc_error(&status))
     }
 
-    fn prepare(&self, lane: Lane, request: &impl Serialize) -> Result<(Peer, Envelope), RpcError> {
-        let peer = self.peer(lane)?;
+    fn prepare(&self, request: &impl Serialize) -> Result<(Peer, Envelope), RpcError> {
+        let peer = self.peer(Lane::Urgent)?;
         let sealed = peer.seal(request).map_err(|status| rpc_error(&status))?;
         Ok((peer, sealed))
-    }
-
-    /// Sends heartbeats one after the other, until one is refused.
-    async fn beat(
-        &mut self,
-        mut requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
-    ) -> Result<Appended<'static>, RpcError> {
-        let mut answers = Vec::new();
-        while let Some(request) = requests.next().await {
-            if let Some(pause) =
-                self.beat_at.and_then(|at| NON_VOTER_BEAT.checked_sub(at.elapsed()))
-            {
-                let _ = tokio::time::timeout(pause, self.peers.until_voter(self.target)).await;
-            }
-            let peer = self.peer(self.lane)?;
-            let kept = self.stream.get_mut().unwrap_or_else(PoisonError::into_inner);
-            let sent = *self.beat_at.insert(Instant::now());
-            let answered = RequestStream::ask(kept.take(), peer, Topic::Heartbeats, &request).await;
-            let (answer, stream) = answered.map_err(|status| rpc_error(&status))?;
-            let answer: StreamAppendResult<TypeConfig> =
-                wire::decode(&answer.payload).map_err(|status| rpc_error(&status))?;
-            if !matches!(answer, Err(StreamAppendError::HigherVote(_))) {
-                self.confirmations.record(self.target.0, request.vote.leader_id, sent);
-            }
-            // The other node ends the stream after a refusal.
-            *kept = answer.is_ok().then_some(stream);
-            answers.push(Ok(answer));
-            if kept.is_none() {
-                break;
-            }
-        }
-        Ok(Box::pin(tokio_stream::iter(answers)))
     }
 
     /// Waits for a reply of `peer` within the timeout of `option`.
@@ -144,7 +115,7 @@ impl Client {
         option: RPCOption,
         call: impl Future<Output = Result<Response<Payload>, Status>>,
     ) -> Result<T, RpcError> {
-        match tokio::time::timeout(option.hard_ttl(), call).await {
+        match timeout(option.hard_ttl(), call).await {
             Ok(reply) => {
                 let reply = reply.and_then(peers::open);
                 peer.note(reply.as_ref());
@@ -152,24 +123,44 @@ impl Client {
             }
             Err(_) => {
                 peer.note::<()>(Err(&Status::deadline_exceeded("no answer in time")));
-                let (id, target) = (self.from.0, self.target.0);
-                Err(Timeout { action, id, target, timeout: option.hard_ttl() }.into())
+                Err(self.timed_out(action, &option))
             }
         }
+    }
+
+    fn timed_out(&self, action: RPCTypes, option: &RPCOption) -> RpcError {
+        Timeout { action, id: self.from.0, target: self.target.0, timeout: option.hard_ttl() }
+            .into()
     }
 }
 
 impl RaftNetworkV2<TypeConfig> for Client {
     type SnapshotData = Vec<u8>;
 
+    /// Sends a heartbeat. openraft sends no other until this one has ended.
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
-        let (peer, sealed) = self.prepare(self.lane, &request)?;
-        self.within(&peer, RPCTypes::AppendEntries, option, peer.client.clone().append(sealed))
-            .await
+    ) -> Result<AppendResult<TypeConfig>, RpcError> {
+        if let Some(pause) = self.beat_at.and_then(|at| NON_VOTER_BEAT.checked_sub(at.elapsed())) {
+            let _ = timeout(pause, self.peers.until_voter(self.target)).await;
+        }
+        let peer = self.peer(self.lane)?;
+        let kept = self.stream.get_mut().unwrap_or_else(PoisonError::into_inner);
+        let sent = *self.beat_at.insert(Instant::now());
+        let asked = RequestStream::ask(kept.take(), peer, Topic::Heartbeats, &request);
+        let Ok(answered) = timeout(option.hard_ttl(), asked).await else {
+            return Err(self.timed_out(RPCTypes::AppendEntries, &option));
+        };
+        let (answer, stream) = answered.map_err(|status| rpc_error(&status))?;
+        let answer = replicated(&answer).map_err(|status| rpc_error(&status))?;
+        if !matches!(answer, Err(AppendError::HigherVote(_))) {
+            self.confirmations.record(self.target.0, request.vote.leader_id, sent);
+        }
+        // The other node ends the stream after a refusal.
+        *kept = answer.is_ok().then_some(stream);
+        Ok(answer)
     }
 
     /// Pipelines entries, so that a new commit index does not queue behind the follower's disk writes.
@@ -178,16 +169,16 @@ impl RaftNetworkV2<TypeConfig> for Client {
     fn stream_append<'s, S>(
         &'s mut self,
         mut requests: S,
-        _: RPCOption,
+        option: RPCOption,
     ) -> BoxFuture<'s, Result<Appended<'s>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
+        if self.lane == Lane::Urgent {
+            return stream_append_sequential(self, requests, option);
+        }
         Box::pin(async move {
-            if self.lane == Lane::Urgent {
-                return Ok(self.beat(requests).await? as Appended<'s>);
-            }
-            // openraft backs off inside this stream. Connecting first would skip the backoff.
+            // A stream is opened only when there is something to send.
             let Some(first) = requests.next().await else {
                 return Ok(Box::pin(tokio_stream::empty()) as Appended<'s>);
             };
@@ -203,7 +194,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let answers = opened.map_err(|status| rpc_error(&status))?.into_inner();
             let opened = answers.map(move |answer| {
                 let _keep_alive = &guard;
-                let answer = answer.and_then(|answer| wire::decode(&answer.payload));
+                let answer = answer.and_then(|answer| replicated(&answer));
                 answer.map_err(|status| rpc_error(&status))
             });
             Ok(Box::pin(opened) as Appended<'s>)
@@ -215,7 +206,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        let (peer, sealed) = self.prepare(Lane::Urgent, &request)?;
+        let (peer, sealed) = self.prepare(&raft_wire::VoteRequest::from(request))?;
         self.within(&peer, RPCTypes::Vote, option, peer.client.clone().vote(sealed)).await
     }
 
@@ -248,10 +239,14 @@ impl RaftNetworkV2<TypeConfig> for Client {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
-        let (peer, sealed) = self.prepare(Lane::Urgent, &request)?;
+        let (peer, sealed) = self.prepare(&request)?;
         self.within(&peer, RPCTypes::TransferLeader, option, peer.client.clone().transfer(sealed))
             .await
     }
+}
+
+fn replicated(answer: &Payload) -> Result<AppendResult<TypeConfig>, Status> {
+    Ok(wire::decode::<Replicated>(&answer.payload)?.map_err(AppendError::from))
 }
 
 /// Tells openraft whether to try again at once or to back off.

@@ -8,7 +8,7 @@ use tokio_stream::Stream;
 /// Wraps `stream`. Dropping the [`Guard`] drops `stream` and ends the wrapper.
 ///
 /// An HTTP/2 client that lost its connection may keep a pending request body forever, without polling it. openraft's request
-/// stream holds a lock while it waits, so replication to that node would stop permanently.
+/// stream holds the log, and a lock while it reads from it, so replication to that node could stop permanently.
 pub(crate) fn revocable<S>(stream: S) -> (Guard<S>, Revocable<S>) {
     let slot = Arc::new(Mutex::new(Some(stream)));
     (Guard(slot.clone()), Revocable(slot))

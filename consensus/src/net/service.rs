@@ -8,12 +8,13 @@ use crate::delays::Delays;
 use crate::divergence::DIVERGED;
 use crate::proto::consensus_server::{Consensus, ConsensusServer};
 use crate::proto::{Envelope, Payload};
+use crate::raft_wire::{AppendEntriesResponse, Replicated, VoteRequest};
 use crate::tenure::Claimant;
 use crate::types::{LogId, Snapshot, TypeConfig, Vote};
 use crate::wire::{self, Ask, Renew, Renewed, SnapshotHead};
 use migration::NodeId;
 use migration::ownership::{Command, Level, Op};
-use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{self, AppendEntriesRequest, TransferLeaderRequest};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt;
@@ -194,7 +195,7 @@ impl Consensus for Service {
         });
         let answers = self.core.raft.stream_append(requests).map(|answer| {
             let answer = answer.map_err(|fatal| Status::unavailable(fatal.to_string()))?;
-            wire::payload(&answer)
+            wire::payload::<Replicated>(&answer.map_err(Into::into))
         });
         Ok(Response::new(Box::pin(answers.chain(ReceiverStream::new(refusal)))))
     }
@@ -203,17 +204,19 @@ impl Consensus for Service {
         let request = self.open_raft(request.extensions(), request.get_ref())?;
         self.core.check_entries(&request)?;
         self.core.note_leader_contact();
-        reply(self.core.raft.append_entries(request).await)
+        reply(self.core.raft.append_entries(request).await.map(AppendEntriesResponse::from))
     }
 
     async fn vote(&self, request: Request<Envelope>) -> Answer {
-        let mut request: VoteRequest<TypeConfig> =
-            self.open_raft(request.extensions(), request.get_ref())?;
+        let request: VoteRequest = self.open_raft(request.extensions(), request.get_ref())?;
         if self.core.is_incomplete(request.last_log_id) {
             return wire::payload(&self.core.answer_pre_vote(&request)).map(Response::new);
         }
-        // The flag only lifts openraft's refusal to vote soon after a heartbeat: see `election`.
-        request.leadership_transfer |= !self.core.has_live_leader();
+        let VoteRequest { vote, last_log_id, leadership_transfer } = request;
+        // Naming this node's leader only lifts openraft's refusal to vote soon after a heartbeat: see `election`.
+        let leadership_transfer_from =
+            self.core.log.promise().filter(|_| leadership_transfer || !self.core.has_live_leader());
+        let request = raft::VoteRequest { vote, last_log_id, leadership_transfer_from };
         reply(self.core.raft.vote(request).await)
     }
 
@@ -305,7 +308,7 @@ impl RaftMessage for AppendEntriesRequest<TypeConfig> {
     }
 }
 
-impl RaftMessage for VoteRequest<TypeConfig> {
+impl RaftMessage for VoteRequest {
     fn vote(&self) -> &Vote {
         &self.vote
     }
@@ -360,7 +363,7 @@ mod tests {
         let ask = async |from: u64, candidate: u64| {
             // The term is old, so Raft answers an accepted request without granting the vote.
             let vote = Vote::new(0, candidate);
-            let payload = wire::encode(&VoteRequest::<TypeConfig>::new(vote, None));
+            let payload = wire::encode(&VoteRequest::new(vote, None));
             let payload = payload.expect("encodes");
             let request =
                 Request::new(Envelope { cluster, from, to: 1, payload, ..Envelope::default() });
@@ -380,8 +383,7 @@ mod tests {
         let (cluster, service) =
             (core.identity.cluster(), Service { core, authenticator: Authenticator::default() });
         for index in [49, 50] {
-            let mut request =
-                VoteRequest::<TypeConfig>::new(Vote::new(9, 2), Some(LogId { index, ..last }));
+            let mut request = VoteRequest::new(Vote::new(9, 2), Some(LogId { index, ..last }));
             request.leadership_transfer = true;
             let envelope = Envelope {
                 cluster,
@@ -391,7 +393,7 @@ mod tests {
                 ..Envelope::default()
             };
             let answer = service.vote(Request::new(envelope)).await.and_then(crate::client::open);
-            let answer: openraft::raft::VoteResponse<TypeConfig> = answer.unwrap();
+            let answer: raft::VoteResponse<TypeConfig> = answer.unwrap();
             assert_eq!(answer.vote_granted, index == 50);
         }
     }

@@ -55,7 +55,7 @@ fn runs_issue_every_command_of_the_log() {
         ("broken-move", 4),
         ("blackout,tickets", 10),
         ("stall", 1),
-        ("stall", 4),
+        ("stall", 2),
         ("restart", 1),
         ("kill", 2),
         ("restore", 1),
@@ -88,6 +88,11 @@ fn a_replay_waits_for_the_probes_after_all_nodes_have_restarted() {
 #[test]
 fn a_node_keeps_its_switches_if_it_loses_the_first_packet_of_a_new_connection() {
     simulator("run --episodes=1 --seed=930562");
+}
+
+#[test]
+fn a_stalled_node_does_not_take_a_reset_for_a_refusal() {
+    simulator("run --episodes=3 --skip=3,4,5 --seed=960222");
 }
 
 #[test]
