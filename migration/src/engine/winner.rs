@@ -21,7 +21,14 @@ impl Engine {
             // A target that has claimed and has the source's word waits for the switch alone.
             Side::Target if self.claiming && self.knows(Fact::Ended) => {}
             Side::Target if !self.knows(Fact::Committed) => {}
-            Side::Target if self.keeper.is_some() && self.may_wait() => self.remind(actions),
+            // The commit says all that the invitation would. An heir would repeat the answers since the last checkpoint.
+            Side::Target if self.keeper.is_some() && self.awaits_invitation() => {
+                actions.push(Action::SetTimer(Timer::Forward));
+                self.learn(Fact::Started, actions);
+            }
+            Side::Target if self.keeper.is_some() && self.waited < MAX_WAITS => {
+                self.remind(actions)
+            }
             Side::Target if self.keeper.is_some() && self.has_cut() => {
                 self.learn(Fact::Ended, actions);
             }
@@ -73,10 +80,9 @@ impl Engine {
         self.knows(cut)
     }
 
-    /// Returns whether nothing but time is missing: the source committed because it had seen the marker, which is on
-    /// its way here. Where there is none, the target has to claim first, and its invitation may be lost.
-    fn may_wait(&self) -> bool {
-        self.waited < MAX_WAITS && (self.table.probe != Probe::None || self.has_cut())
+    /// Returns whether the source has committed without an answer of this target, whose invitation may thus be lost.
+    fn awaits_invitation(&self) -> bool {
+        self.table.probe == Probe::None && !self.knows(Fact::Started)
     }
 
     /// Tells a source that lives what it was told before: what it said since may have been lost.

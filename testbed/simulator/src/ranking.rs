@@ -53,9 +53,9 @@ async fn script(mut random: Seeded, is_ranked: bool) -> Result<Summary, Stuck> {
 async fn bursts(machine: MachineId, mut random: Seeded) {
     loop {
         sleep(Duration::from_millis(random.around(PAUSE_MS))).await;
-        engine::with(move |engine| engine.machine(machine).freezes += 1).await;
+        engine::freeze(machine).await;
         sleep(BURST).await;
-        engine::with(move |engine| engine.machine(machine).freezes -= 1).await;
+        engine::thaw(machine).await;
     }
 }
 

@@ -39,6 +39,8 @@ pub(crate) enum Script {
     FullGate,
     /// A reset between the parties of a move delays the answers by less than a second
     ResetMove,
+    /// A `direct` move whose invitation is lost answers each packet-in once
+    LostInvitation,
     /// A drain among 300 switches shares entries of the log, and loses nothing
     LargeDrain,
     /// One guest answers each packet-in once in 100 moves with resets, and a standby succeeds it
@@ -73,6 +75,7 @@ impl Script {
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
             Self::ResetMove => reset_move(&*start(1, "").await?).await,
+            Self::LostInvitation => lost_invitation(&*start(1, "").await?).await,
             Self::OneGuest => one_guest(&*start(2, ONE_GUEST).await?, random).await,
             Self::LargeDrain => large_drain(&*start(300, "").await?).await,
         }
@@ -132,11 +135,11 @@ async fn lapse_in_probes(lab: &Lab) -> Verdict {
     ensure(master(switch)? == owner, "the switch has another owner")?;
     switch.reset_ledger();
     for machine in others(lab, owner) {
-        engine::with(move |engine| engine.machine(machine).freezes += 1).await;
+        engine::freeze(machine).await;
     }
     sleep(consensus::Timing::default().lease).await;
     for machine in others(lab, owner) {
-        engine::with(move |engine| engine.machine(machine).freezes -= 1).await;
+        engine::thaw(machine).await;
     }
     ensure(switch.answered() == 0, "no packet-in has waited for the probes")?;
     switch.answers(100).await?;
@@ -150,7 +153,7 @@ async fn frozen_leader(lab: &Lab) -> Verdict {
     place(lab, others(lab, frozen)[0]).await?;
     switch.set_rate(500);
     switch.answers(250).await?;
-    engine::with(move |engine| engine.machine(frozen).freezes += 1).await;
+    engine::freeze(frozen).await;
     let timing = consensus::Timing::default();
     let since = now();
     let read = async {
@@ -176,10 +179,10 @@ async fn killed_leader(lab: &Lab) -> Verdict {
     switch.cut(late.0.into());
     switch.answers(500).await?;
     let since = now();
-    engine::with(move |engine| engine.machine(late).freezes += 1).await;
+    engine::freeze(late).await;
     lab.cluster.kill(killed, false).await;
     sleep(Duration::from_millis(3)).await;
-    engine::with(move |engine| engine.machine(late).freezes -= 1).await;
+    engine::thaw(late).await;
     let waited = Duration::from_micros(switch.recovery_us(since).await?);
     // Messages and disks take about 25 ms, and each needless pause would add 10 or more.
     let limit = Duration::from_millis(32);
@@ -195,7 +198,7 @@ async fn frozen_commit(lab: &Lab) -> Verdict {
     let marker = switch.trap(|moment| moment.what == What::Marker, || {});
     let freeze = async {
         marker.await.expect("the switch runs");
-        engine::with(move |engine| engine.machine(frozen).freezes += 1).await;
+        engine::freeze(frozen).await;
     };
     tokio::join!(place(lab, target), freeze).0?;
     answered_once(&lab.switches).await?;
@@ -320,6 +323,32 @@ async fn reset_move(lab: &Lab) -> Verdict {
     }
     let report = VirtualSwitch::verdict([switch]);
     ensure(report.longest_gap_us < 1_000_000, report)?;
+    answered_once(&lab.switches).await
+}
+
+async fn lost_invitation(lab: &Lab) -> Verdict {
+    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
+    let [one, other] = others(lab, third)[..] else { unreachable!("there are three nodes") };
+    // These moves open the streams between the parties.
+    for machine in [one, other, one] {
+        place(lab, machine).await?;
+    }
+    switch.set_rate(1_000);
+    for (from, to) in [(one, other), (other, one)].repeat(2) {
+        switch.answers(100).await?;
+        let candidates = vec![node(lab, to).await?];
+        let request = MigrateRequest { candidates, protocol: "direct".to_owned(), ..erc() };
+        let (since, lasts) = (now(), Duration::from_millis(50));
+        let port = Some(PEER_PORT);
+        let cut = Damage { from, to, port, loses: Loss::All, since, until: since + lasts };
+        engine::with(move |engine| engine.network.damage.push(cut)).await;
+        let reset = async {
+            sleep(lasts).await;
+            assert_eq!(master(switch), Ok(from), "the invitation has arrived");
+            engine::with(move |engine| engine.network.reset(to, PEER_PORT)).await;
+        };
+        assert_eq!(tokio::join!(migrate(lab, third, request), reset).0?.state, "done");
+    }
     answered_once(&lab.switches).await
 }
 

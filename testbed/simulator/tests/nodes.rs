@@ -201,6 +201,11 @@ fn a_reset_between_the_parties_hardly_delays_a_move() {
 }
 
 #[test]
+fn a_lost_invitation_repeats_no_answer() {
+    assert!(simulator("script lost-invitation").starts_with("passed"));
+}
+
+#[test]
 #[ignore = "test-all: slow"]
 fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
     assert!(simulator("script large-drain").starts_with("passed"));

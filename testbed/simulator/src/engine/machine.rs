@@ -54,7 +54,7 @@ impl fmt::Display for MachineId {
 pub(crate) struct Machine {
     pub(super) id: MachineId,
     /// How many faults keep its process from running. Its kernel goes on.
-    pub(crate) freezes: u32,
+    pub(super) freezes: u32,
     /// The nanoseconds that its clocks count in a true microsecond.
     pub(crate) clock_rate: u32,
     pub(super) clock_ns: u64,

@@ -40,6 +40,15 @@ pub(crate) async fn with<T: 'static>(order: impl FnOnce(&mut Engine) -> T + 'sta
     result.await.expect("the engine outlives its machines")
 }
 
+/// Stops a machine until each call has had its [`thaw`].
+pub(crate) async fn freeze(machine: MachineId) {
+    with(move |engine| engine.machine(machine).freezes += 1).await;
+}
+
+pub(crate) async fn thaw(machine: MachineId) {
+    with(move |engine| engine.machine(machine).freezes -= 1).await;
+}
+
 /// Runs `script` on [`MachineId::OUTSIDE`], beside this many other machines. Returns `None` if it panics.
 ///
 /// A process can do this once, because libraries keep counters and times in statics.

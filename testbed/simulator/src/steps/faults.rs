@@ -88,9 +88,9 @@ impl Action {
 
     pub(super) async fn freeze(&self) {
         let machine = self.machine;
-        engine::with(move |engine| engine.machine(machine).freezes += 1).await;
+        engine::freeze(machine).await;
         self.last(Effect::Frozen).await;
-        engine::with(move |engine| engine.machine(machine).freezes -= 1).await;
+        engine::thaw(machine).await;
     }
 
     pub(super) async fn slow_disk(&self, sync_time: Duration) {
@@ -252,9 +252,9 @@ impl Action {
 pub(crate) async fn stall(machine: MachineId, lasts: Duration, mut random: Seeded) {
     let end = now() + lasts;
     while now() < end {
-        engine::with(move |engine| engine.machine(machine).freezes += 1).await;
+        engine::freeze(machine).await;
         sleep(STALL).await;
-        engine::with(move |engine| engine.machine(machine).freezes -= 1).await;
+        engine::thaw(machine).await;
         sleep(Duration::from_millis(random.between(30, 90))).await;
     }
 }
