@@ -20,7 +20,7 @@ use crate::store::{
 use crate::support::Support;
 use crate::tasks::Tasks;
 use crate::wire::{Answer, Ask, Newcomer};
-use crate::{compaction, election, pace, probes, progress, renewal, timing, voting};
+use crate::{compaction, election, pace, probes, progress, renewal, standing, timing, voting};
 use migration::NodeId;
 use migration::ownership::{Command, Level, Ownership, Refusal, Reply};
 use openraft::BasicNode;
@@ -45,7 +45,7 @@ pub struct Consensus {
 
 /// Resources that are released at shutdown.
 struct Running {
-    handles: [JoinHandle<()>; 8],
+    handles: [JoinHandle<()>; 9],
     writer: WriterThread,
     lock: DirLock,
 }
@@ -104,6 +104,7 @@ impl Consensus {
             openraft::Raft::new(id, Arc::new(openraft_config), network, log.clone(), replica)
                 .await
                 .map_err(StartError::openraft)?;
+        let (changes, standing) = watch::channel(());
         let core = Arc::new(Core {
             node: config.node,
             configured: config.timing.clone(),
@@ -124,6 +125,7 @@ impl Consensus {
             metrics,
             in_flight: Semaphore::new(MAX_IN_FLIGHT),
             leader: watch::Sender::default(),
+            standing,
             tenure: Mutex::default(),
             support: Mutex::new(Support::new(clock::Instant::now())),
             proving: Default::default(),
@@ -144,6 +146,7 @@ impl Consensus {
         }
         let tasks = config.tasks;
         let handles = [
+            tasks.spawn("standing", standing::run(core.clone(), changes)),
             tasks.spawn("lease renewal", renewal::run(core.clone())),
             tasks.spawn("heartbeats", pace::run(core.clone())),
             tasks.spawn("elections", election::run(core.clone(), resumed)),
@@ -440,8 +443,7 @@ impl Consensus {
     }
 
     async fn raft_failed(&self) -> Failed {
-        // Server metrics change rarely and close when openraft stops. The full metrics change at every tick.
-        let mut changes = self.core.raft.server_metrics();
+        let mut changes = self.core.standing.clone();
         while changes.changed().await.is_ok() {}
         // The metrics do not show a panic, but the answer to any request does.
         if matches!(self.core.raft.is_initialized().await, Err(Fatal::Panicked)) {

@@ -45,6 +45,8 @@ pub(crate) struct Core {
     /// Limits the proposals in flight.
     pub(crate) in_flight: Semaphore,
     pub(crate) leader: watch::Sender<Leader>,
+    /// Notified when the vote, the role, the leader or the members change, and closed when openraft stops.
+    pub(crate) standing: watch::Receiver<()>,
     pub(crate) tenure: Mutex<Option<Tenure>>,
     /// Held while the membership changes, so that no change rests on an outdated one.
     pub(crate) changing: tokio::sync::Mutex<()>,

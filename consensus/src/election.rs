@@ -33,7 +33,7 @@ use tonic::Status;
 
 /// Runs until openraft stops. `resumed` is the vote that the disk held at the start.
 pub(crate) async fn run(core: Arc<Core>, resumed: Option<Vote>) {
-    let mut changes = core.raft.server_metrics();
+    let mut changes = core.standing.clone();
     let mut timer = Timer::new(resumed);
     // Rounds overlap, so that a voter that does not answer delays nothing.
     let mut rounds = JoinSet::new();

@@ -42,6 +42,7 @@ mod recovery;
 mod renewal;
 mod runs;
 mod set_back;
+mod standing;
 mod status;
 mod store;
 mod support;

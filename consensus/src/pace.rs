@@ -13,9 +13,9 @@ use tokio::time::{Instant, sleep, timeout};
 /// Runs until openraft stops.
 pub(crate) async fn run(core: Arc<Core>) {
     let heartbeat = core.configured.heartbeat;
-    let (mut changes, mut last_entry) = (core.raft.server_metrics(), None);
+    let (mut changes, mut last_entry) = (core.standing.clone(), None);
     loop {
-        if changes.borrow_watched().state != ServerState::Leader {
+        if core.server().state != ServerState::Leader {
             if changes.changed().await.is_err() {
                 return;
             }

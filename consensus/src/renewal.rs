@@ -30,7 +30,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         quick_tries: 0,
         behind: None,
     };
-    let mut changes = renewer.core.raft.server_metrics();
+    let mut changes = renewer.core.standing.clone();
     loop {
         renewer.core.note_leadership();
         // A request may wait long for its answer, but not beyond a change of the leader.

@@ -99,7 +99,7 @@ impl Core {
 
     /// Waits while this node, which has left, has a vote that the leader is going to move.
     pub(crate) async fn vote_moved(&self) {
-        let mut changes = self.raft.server_metrics();
+        let mut changes = self.standing.clone();
         loop {
             let living =
                 self.state.read().state.nodes().values().filter(|node| node.is_up()).count();
