@@ -214,9 +214,7 @@ impl Ownership {
 
     /// Returns how many switches `node` owns and has a session with: its load.
     pub fn served_by(&self, node: NodeId) -> usize {
-        let serves =
-            |switch: &&Switch| switch.owner == Some(node) && switch.connected.contains_key(&node);
-        self.switches.values().filter(serves).count()
+        self.switches.values().filter(|switch| switch.connected_owner() == Some(node)).count()
     }
 
     /// Returns whether `node` is up and has a session with `dpid`.
