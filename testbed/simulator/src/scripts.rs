@@ -7,11 +7,17 @@ use crate::steps::stall;
 use baton_lab::harness::switches::{Moment, What};
 use baton_lab::harness::{LONG, VirtualSwitch, cluster, ensure};
 use baton_proto::admin::{
-    DrainNodeRequest, ListSwitchesRequest, MigrateRequest, Migration, ShowNodeRequest,
+    DrainNodeRequest, ListSwitchesRequest, MigrateRequest, Migration, SetAppStateRequest,
+    ShowNodeRequest,
 };
 use openflow::Role;
+use platform::net::TcpStream;
 use std::error::Error;
+use std::io::ErrorKind;
+use std::pin::pin;
+use std::task::{Context, Waker};
 use std::time::Duration;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 use vswitch::seeded::Seeded;
 
@@ -33,6 +39,10 @@ pub(crate) enum Script {
     ColdStart,
     /// Packet-ins that wait for the probes of the ports outlast a lapse of the lease
     LapseInProbes,
+    /// A follower keeps its lease while entries come faster than it can renew
+    BusyLog,
+    /// A connection that is reset before its process looks at it does not count as refused
+    EarlyReset,
     /// Moves and drains avoid a node that stalls
     StallingNode,
     /// A move that would hold back too much is aborted, and loses nothing
@@ -72,6 +82,8 @@ impl Script {
             Self::FrozenCommit => frozen_commit(&*start(1, "").await?).await,
             Self::ColdStart => cold_start(&*start(1, "").await?).await,
             Self::LapseInProbes => lapse_in_probes(&*start(1, "").await?).await,
+            Self::BusyLog => busy_log(&*start(1, "").await?).await,
+            Self::EarlyReset => early_reset(&*start(1, "").await?).await,
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
             Self::ResetMove => reset_move(&*start(1, "").await?).await,
@@ -146,6 +158,40 @@ async fn lapse_in_probes(lab: &Lab) -> Verdict {
     switch.quiesce(Duration::from_secs(1)).await;
     let report = VirtualSwitch::verdict([switch]);
     Ok(ensure((report.lost, report.twice) == (0, 0), report)?)
+}
+
+async fn busy_log(lab: &Lab) -> Verdict {
+    let (switch, leader) = (&lab.switches[0], leader(&lab.whole().await?));
+    let owner = others(lab, leader)[0];
+    place(lab, owner).await?;
+    engine::with(|engine| engine.network.max_delay = Duration::from_millis(16)).await;
+    switch.set_rate(100);
+    let (end, mut writes) = (now() + 2 * consensus::Timing::default().lease, JoinSet::new());
+    while now() < end {
+        let [app, key, value] = ["busy", "key", "1"].map(str::to_owned);
+        let request = SetAppStateRequest { app, key, value: Some(value), ..Default::default() };
+        let mut client = lab.client(leader);
+        writes.spawn_local(async move { client.set_app_state(request).await.map(drop) });
+        sleep(Duration::from_millis(2)).await;
+    }
+    writes.join_all().await.into_iter().collect::<Result<(), _>>()?;
+    answered_once(&lab.switches).await?;
+    let report = VirtualSwitch::verdict([switch]);
+    Ok(ensure(master(switch)? == owner && report.latency_us.max < 50_000, report)?)
+}
+
+async fn early_reset(lab: &Lab) -> Verdict {
+    let server = lab.machines[0];
+    for (port, expected) in
+        [(HTTP_PORT, ErrorKind::ConnectionReset), (1, ErrorKind::ConnectionRefused)]
+    {
+        let mut connecting = pin!(TcpStream::connect(server.port(port)));
+        assert!(connecting.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        sleep(Duration::from_millis(10)).await;
+        engine::with(move |engine| engine.network.reset(server, port)).await;
+        assert_eq!(connecting.await.err().map(|error| error.kind()), Some(expected));
+    }
+    Ok(())
 }
 
 async fn frozen_leader(lab: &Lab) -> Verdict {

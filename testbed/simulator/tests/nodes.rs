@@ -92,7 +92,12 @@ fn a_node_keeps_its_switches_if_it_loses_the_first_packet_of_a_new_connection() 
 
 #[test]
 fn a_stalled_node_does_not_take_a_reset_for_a_refusal() {
-    simulator("run --episodes=3 --skip=3,4,5 --seed=960222");
+    assert!(simulator("script early-reset").starts_with("passed"));
+}
+
+#[test]
+fn a_busy_log_interrupts_no_lease_of_a_distant_follower() {
+    assert!(simulator("script busy-log").starts_with("passed"));
 }
 
 #[test]
