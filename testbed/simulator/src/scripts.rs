@@ -43,6 +43,8 @@ pub(crate) enum Script {
     BusyLog,
     /// A connection that is reset before its process looks at it does not count as refused
     EarlyReset,
+    /// A node keeps a switch that it gets just after a firewall has refused its connections
+    BriefFirewall,
     /// Moves and drains avoid a node that stalls
     StallingNode,
     /// A move that would hold back too much is aborted, and loses nothing
@@ -84,6 +86,7 @@ impl Script {
             Self::LapseInProbes => lapse_in_probes(&*start(1, "").await?).await,
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
             Self::EarlyReset => early_reset(&*start(1, "").await?).await,
+            Self::BriefFirewall => brief_firewall(&*start(1, "").await?).await,
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
             Self::ResetMove => reset_move(&*start(1, "").await?).await,
@@ -194,6 +197,20 @@ async fn early_reset(lab: &Lab) -> Verdict {
     Ok(())
 }
 
+async fn brief_firewall(lab: &Lab) -> Verdict {
+    let (switch, source) = (&lab.switches[0], leader(&lab.whole().await?));
+    place(lab, source).await?;
+    switch.set_rate(200);
+    switch.answers(100).await?;
+    let (suspect, lasts) = (others(lab, source)[0], Duration::from_millis(20));
+    isolate(lab, suspect, Loss::Rejected, now() + lasts).await;
+    engine::with(move |engine| engine.network.reset(suspect, PEER_PORT)).await;
+    sleep(lasts).await;
+    place(lab, suspect).await?;
+    sleep(consensus::Timing::default().detection()).await;
+    Ok(ensure(master(switch)? == suspect, "the node has lost its new switch")?)
+}
+
 async fn frozen_leader(lab: &Lab) -> Verdict {
     let (switch, frozen) = (&lab.switches[0], leader(&lab.whole().await?));
     place(lab, others(lab, frozen)[0]).await?;
@@ -263,17 +280,7 @@ async fn isolated_owner(lab: &Lab) -> Verdict {
     let (generation, claims, since) =
         (switch.look(|it| it.generation()), counters().masters, now());
 
-    let cut = |(from, to)| Damage {
-        from,
-        to,
-        port: Some(PEER_PORT),
-        loses: Loss::All,
-        since,
-        until: Duration::MAX,
-    };
-    let cuts =
-        others(lab, owner).into_iter().flat_map(|it| [(owner, it), (it, owner)]).map(cut).collect();
-    engine::with(|engine| engine.network.damage = cuts).await;
+    isolate(lab, owner, Loss::All, Duration::MAX).await;
     let replaced = async || master(switch).and_then(|it| ensure(it != owner, it).map(|()| it));
     let successor = wait("a successor", replaced).await?;
     let first_seen = now();
@@ -468,6 +475,14 @@ async fn one_guest(lab: &Lab, mut random: Seeded) -> Verdict {
     assert_ne!(deciding(lab).await?, drained);
     let report = VirtualSwitch::verdict(&lab.switches);
     Ok(ensure((report.lost, report.twice) == (before.lost, before.twice), report)?)
+}
+
+/// Damages the links between one node and all others.
+async fn isolate(lab: &Lab, machine: MachineId, loses: Loss, until: Duration) {
+    let cut = |(from, to)| Damage { from, to, port: Some(PEER_PORT), loses, since: now(), until };
+    let links = others(lab, machine).into_iter().flat_map(|it| [(machine, it), (it, machine)]);
+    let cuts = links.map(cut).collect();
+    engine::with(|engine| engine.network.damage = cuts).await;
 }
 
 /// Returns the machine whose guest decides.

@@ -96,6 +96,11 @@ fn a_stalled_node_does_not_take_a_reset_for_a_refusal() {
 }
 
 #[test]
+fn a_suspicion_ends_with_the_refusals() {
+    assert!(simulator("script brief-firewall").starts_with("passed"));
+}
+
+#[test]
 fn a_busy_log_interrupts_no_lease_of_a_distant_follower() {
     assert!(simulator("script busy-log").starts_with("passed"));
 }

@@ -43,6 +43,7 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, peers: Arc<Peers>, me
         // A report that has waited for a leader for long is stale.
         if switches > 0
             && leaves_majority(&log.consensus.voter_sets(), &nodes)
+            && peers.refusals.confirm(&nodes).await
             && let Ok(Ok(reply)) = timeout(detection, log.propose(Op::Suspect(suspicion))).await
             && !reply.touched.is_empty()
         {
