@@ -48,12 +48,21 @@ impl Engine {
 
     /// Returns whether the timer `Forward` would make this winner ask its source again, and not give it up.
     pub(crate) fn would_ask_again(&self) -> bool {
-        let has_source = match self.side {
+        self.has_source() && self.waited < MAX_WAITS
+    }
+
+    /// Returns whether this is a winner that may have a source to ask.
+    pub(crate) fn has_source(&self) -> bool {
+        match self.side {
             Side::Target => self.keeper.is_some() && self.knows(Fact::Committed),
             Side::Heir => true,
             Side::Source | Side::Keeper | Side::Backup => false,
-        };
-        has_source && self.waited < MAX_WAITS
+        }
+    }
+
+    /// Takes in that asking again is useless, so that the timer `Forward` gives the source up.
+    pub(crate) fn exhaust_waits(&mut self) {
+        self.waited = MAX_WAITS;
     }
 
     /// Takes in that the last wait was cut short, and so says nothing about the source.

@@ -108,6 +108,9 @@ pub enum Body {
     Overloaded(super::Room),
     /// Candidate to such a source: the switch has sent my marker.
     Marked,
+    /// Source to winner, once a second: even my large messages reach you. It holds only padding. From the fifth level of the
+    /// cluster on.
+    Heartbeat(Vec<u8>),
 }
 
 /// The last word of a source.

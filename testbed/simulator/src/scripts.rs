@@ -53,6 +53,8 @@ pub(crate) enum Script {
     ResetMove,
     /// A `direct` move whose invitation is lost answers each packet-in once
     LostInvitation,
+    /// A switch is answered within 5 s if the link from a source to its winner fails after the commit
+    CutOffSource,
     /// A drain among 300 switches shares entries of the log, and loses nothing
     LargeDrain,
     /// One guest answers each packet-in once in 100 moves with resets, and a standby succeeds it
@@ -91,6 +93,7 @@ impl Script {
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
             Self::ResetMove => reset_move(&*start(1, "").await?).await,
             Self::LostInvitation => lost_invitation(&*start(1, "").await?).await,
+            Self::CutOffSource => cut_off_source(&*start(1, "").await?).await,
             Self::OneGuest => one_guest(&*start(2, ONE_GUEST).await?, random).await,
             Self::LargeDrain => large_drain(&*start(300, "").await?).await,
         }
@@ -403,6 +406,25 @@ async fn lost_invitation(lab: &Lab) -> Verdict {
         assert_eq!(tokio::join!(migrate(lab, third, request), reset).0?.state, "done");
     }
     answered_once(&lab.switches).await
+}
+
+async fn cut_off_source(lab: &Lab) -> Verdict {
+    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
+    let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
+    place(lab, from).await?;
+    switch.set_rate(100);
+    switch.answers(50).await?;
+    let marker = switch.trap(|moment| moment.what == What::Marker, || {});
+    let cut = async {
+        marker.await.expect("the switch runs");
+        let (port, loses) = (Some(PEER_PORT), Loss::All);
+        let cut = Damage { from, to, port, loses, since: now(), until: Duration::MAX };
+        engine::with(move |engine| engine.network.damage.push(cut)).await;
+    };
+    tokio::join!(place(lab, to), cut).0?;
+    answered_once(&lab.switches).await?;
+    let report = VirtualSwitch::verdict([switch]);
+    Ok(ensure((3_000_000..5_000_000).contains(&report.longest_gap_us), report)?)
 }
 
 async fn large_drain(lab: &Lab) -> Verdict {

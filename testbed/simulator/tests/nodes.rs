@@ -211,6 +211,11 @@ fn a_reset_between_the_parties_hardly_delays_a_move() {
 }
 
 #[test]
+fn a_winner_does_not_wait_long_for_a_source_that_cannot_reach_it() {
+    assert!(simulator("script cut-off-source").starts_with("passed"));
+}
+
+#[test]
 fn a_lost_invitation_repeats_no_answer() {
     assert!(simulator("script lost-invitation").starts_with("passed"));
 }

@@ -9,6 +9,7 @@ mod longest_wait;
 mod markers;
 mod party;
 mod rivals;
+mod silence;
 mod transfer;
 
 pub use longest_wait::LongestWait;

@@ -34,6 +34,8 @@ pub struct Party {
     pub(super) finishes_backlog: bool,
     /// Whether it has answered some of it since it last said so.
     pub(super) has_progressed: bool,
+    /// Ticks since the last heartbeat that it has sent as the source, or received as the winner.
+    pub(super) silent_ticks: u32,
     /// How many packet-ins of the source's backlog this party has taken over.
     pub(super) moved: u64,
     /// How long the oldest of them had waited there.
@@ -81,6 +83,7 @@ impl Party {
             backlog: Handed::default(),
             finishes_backlog: true,
             has_progressed: false,
+            silent_ticks: 0,
             moved: 0,
             waited: Duration::ZERO,
             cut_of_source: None,

@@ -35,6 +35,9 @@ impl HandOvers {
             self.keep_early(cx, message);
             return vec![];
         };
+        if ends_silence(&message.body) {
+            party.silent_ticks = 0;
+        }
         let drive = |message| Action::Drive(Event::Peer { from, message });
         let message = match message.body {
             // These go to other handlers.
@@ -70,6 +73,7 @@ impl HandOvers {
                 }
                 None
             }
+            Body::Heartbeat(_) => None,
             Body::Taken => Some(PeerMessage::Taken),
             Body::Nothing => Some(PeerMessage::Nothing),
             Body::Collect => Some(PeerMessage::Collect),
@@ -265,6 +269,18 @@ impl<O: Io> Peer<'_, '_, O> {
         let backlog = self.send_chunks(packets, |(frame, _)| frame.len(), body);
         let waited_ms = gate.backlog().describe(self.cx.out.now()).waited.as_millis() as u64;
         Body::Ending(Ending { account, is_rest, backlog, waited_ms, cut })
+    }
+}
+
+/// Returns whether this is a heartbeat, or a part of a long transfer that heartbeats wait behind. Short messages prove nothing:
+/// a link that loses large packets delivers the first of them on each new stream.
+fn ends_silence(body: &Body) -> bool {
+    match body {
+        Body::Heartbeat(_) => true,
+        Body::LocalState { last, .. } | Body::Changes { last, .. } => !last,
+        Body::Backlog { first, .. } => *first > 0,
+        Body::Kept(frames) => frames.iter().map(Vec::len).sum::<usize>() >= CHUNK,
+        _ => false,
     }
 }
 

@@ -53,6 +53,14 @@ impl<A: App> Seat<A> {
         }
     }
 
+    /// Gives up a source that is cut off. Without copies, a winner waits longer, because the source's backlog would be lost.
+    pub(super) fn tick_hand_over(&mut self, out: &mut impl Io) {
+        if self.hand_over.tick_silence(cx!(self, out)) && self.delivery.is_on() {
+            self.hand_over.exhaust_waits();
+            self.drive(out, engine::Event::Timeout(engine::Timer::Forward));
+        }
+    }
+
     /// Returns why this node's applications or its guest could not take the switch over now.
     fn objection(&self) -> Option<String> {
         self.apps.as_ref().and_then(|apps| apps.objection()).or_else(|| self.guest.objection())

@@ -81,6 +81,7 @@ impl<A: App> Seat<A> {
             self.suspend(out);
         }
         self.tick_backlog(out);
+        self.tick_hand_over(out);
         if let Some(apps) = &mut self.apps {
             apps.tick(cx!(self, out));
         }
