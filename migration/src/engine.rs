@@ -290,7 +290,9 @@ impl Engine {
             PeerMessage::Start => self.learn(Fact::Started, actions),
             PeerMessage::Ready { score } => self.hear_ready(from, score, actions),
             PeerMessage::LocalState => self.learn(Fact::Handed, actions),
-            PeerMessage::Taken if self.knows(Fact::Taken) => self.hear_reminder(from, actions),
+            PeerMessage::Taken if self.knows(Fact::Taken) || self.last_word.is_some() => {
+                self.hear_reminder(from, actions)
+            }
             PeerMessage::Taken => self.learn(Fact::Taken, actions),
             // Meant for the target of the plan that was: it does not bring what an heir waits for.
             PeerMessage::End if self.side == Side::Heir => {}

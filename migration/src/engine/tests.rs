@@ -272,6 +272,8 @@ fn a_source_that_is_reminded_repeats_its_last_word() {
     assert_eq!(handle(&mut source, DRAINED), [tell(T, PeerMessage::End)]);
     assert_eq!(handle(&mut source, reminder()), [tell(T, PeerMessage::End)]);
     assert_eq!(handle(&mut source, from(OTHER, PeerMessage::Ready { score: 0 })), []);
+    // A target that has the state reminds with this message.
+    assert_eq!(handle(&mut source, from(T, PeerMessage::Taken)), [tell(T, PeerMessage::End)]);
 
     let mut source = source_of(Protocol::Direct, &[OPEN, COMMITTED, ROLE_STATUS]);
     assert_eq!(handle(&mut source, reminder()), []);
