@@ -63,19 +63,21 @@ impl<C: Into<ClientSettings>, F: Fn() -> Option<C>> Service<Uri> for Connector<F
     }
 }
 
-/// Takes the first of three attempts that ends. The kernel repeats a lost SYN only after a second, which outlasts the default lease.
+/// Takes the first of several attempts that ends. The kernel repeats a lost SYN only after a second, which outlasts the default lease.
 async fn dial(host_port: &str) -> io::Result<TcpStream> {
-    const APART: Duration = Duration::from_millis(100);
-    let after = |pause| async move {
-        tokio::time::sleep(pause).await;
+    const STARTS_MS: [u64; 6] = [0, 100, 200, 400, 600, 800];
+    let attempt = |start_ms| async move {
+        if start_ms > 0 {
+            tokio::time::sleep(Duration::from_millis(start_ms)).await;
+        }
         TcpStream::connect(host_port).await
     };
-    tokio::select! {
-        biased;
-        first = TcpStream::connect(host_port) => first,
-        second = after(APART) => second,
-        third = after(2 * APART) => third,
-    }
+    let mut attempts = STARTS_MS.map(attempt).map(Box::pin);
+    std::future::poll_fn(|context| {
+        let mut polled = attempts.iter_mut().map(|attempt| attempt.as_mut().poll(context));
+        polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
+    })
+    .await
 }
 
 /// Opens a TCP connection, with a TLS handshake if there is a `call`.

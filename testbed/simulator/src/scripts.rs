@@ -43,6 +43,8 @@ pub(crate) enum Script {
     BusyLog,
     /// A connection that is reset before its process looks at it does not count as refused
     EarlyReset,
+    /// A connection whose first packets are lost opens soon after the link has healed
+    LostSyn,
     /// A node keeps a switch that it gets just after a firewall has refused its connections
     BriefFirewall,
     /// Moves and drains avoid a node that stalls
@@ -88,6 +90,7 @@ impl Script {
             Self::LapseInProbes => lapse_in_probes(&*start(1, "").await?).await,
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
             Self::EarlyReset => early_reset(&*start(1, "").await?).await,
+            Self::LostSyn => lost_syn(&*start(1, "").await?).await,
             Self::BriefFirewall => brief_firewall(&*start(1, "").await?).await,
             Self::StallingNode => stalling_node(&*start(1, "").await?, random).await,
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
@@ -196,6 +199,20 @@ async fn early_reset(lab: &Lab) -> Verdict {
         sleep(Duration::from_millis(10)).await;
         engine::with(move |engine| engine.network.reset(server, port)).await;
         assert_eq!(connecting.await.err().map(|error| error.kind()), Some(expected));
+    }
+    Ok(())
+}
+
+async fn lost_syn(lab: &Lab) -> Verdict {
+    let (from, to) = (MachineId::OUTSIDE, lab.machines[0]);
+    let uri = format!("http://{}", to.port(HTTP_PORT)).parse()?;
+    for lasts in [10, 250, 650].map(Duration::from_millis) {
+        let (since, until) = (now(), now() + lasts);
+        let cut = Damage { from, to, port: Some(HTTP_PORT), loses: Loss::All, since, until };
+        engine::with(move |engine| engine.network.damage.push(cut)).await;
+        baton_proto::connector::reach(&uri, None).await?;
+        let in_time = until..until + Duration::from_millis(200);
+        ensure(in_time.contains(&now()), format!("{:.3?} for a cut of {lasts:?}", now() - since))?;
     }
     Ok(())
 }

@@ -86,8 +86,9 @@ fn a_replay_waits_for_the_probes_after_all_nodes_have_restarted() {
 }
 
 #[test]
-fn a_node_keeps_its_switches_if_it_loses_the_first_packet_of_a_new_connection() {
-    simulator("run --episodes=1 --seed=930562");
+fn a_node_keeps_its_switches_if_it_loses_the_first_packets_of_a_new_connection() {
+    assert!(simulator("script lost-syn").starts_with("passed"));
+    simulator("run --episodes=3 --skip=3,4,5,6 --seed=981200");
 }
 
 #[test]
