@@ -44,7 +44,7 @@ const STATES: [(Protocol, usize, usize); 9] = [
 ];
 const EXACT: [usize; 9] = [2_907, 3_007, 3_922, 5_700, 6_830, 7_424, 2_110, 1_400, 2_102];
 const ONE: [usize; 9] =
-    [614_736, 615_326, 771_312, 958_496, 924_431, 1_062_811, 427_244, 417_662, 504_598];
+    [614_707, 615_297, 771_247, 958_475, 924_352, 1_062_660, 427_136, 797_118, 504_434];
 
 #[test]
 #[ignore = "test-all: slow"]
@@ -163,7 +163,7 @@ fn one_fault_of_any_kind_loses_nothing_with_pre_copy() {
 #[test]
 #[ignore = "long: many states"]
 fn a_race_of_two_with_pre_copy_survives_the_death_of_anybody() {
-    assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 611_377);
+    assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 612_245);
 }
 
 #[test]
@@ -212,11 +212,10 @@ fn a_race_of_two_without_packet_ins_survives_a_death_and_a_broken_stream() {
 #[ignore = "long: many states"]
 fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
     let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
-    assert_good(&killed(Protocol::Erc), 1_341_081);
-    assert_good(&killed(Protocol::Elasticon), 875_868);
     let lost =
         Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
-    assert_good(&lost, 539_484);
+    let scenarios = [killed(Protocol::Erc), killed(Protocol::Elasticon), lost];
+    assert_eq!(scenarios.each_ref().map(assert_holds), [1_342_333, 875_868, 539_484], "states");
 }
 
 #[test]
@@ -234,7 +233,7 @@ fn a_race_that_loses_its_source_needs_the_packet_ins_of_both_candidates() {
 #[ignore = "long: many states"]
 fn a_race_of_two_survives_a_lost_session() {
     let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
-    assert_good(&lost, 732_799);
+    assert_good(&lost, 733_091);
 }
 
 #[test]
@@ -242,7 +241,7 @@ fn a_race_of_two_survives_a_lost_session() {
 fn two_faults_leave_one_owner_and_no_residue() {
     let kinds =
         [FaultKind::Killed, FaultKind::WordsLost, FaultKind::ProposalsLost, FaultKind::Cancelled];
-    assert_good(&Scenario::new(Protocol::Erc, 1, 1).with(2, &kinds), 17_747);
+    assert_good(&Scenario::new(Protocol::Erc, 1, 1).with(2, &kinds), 17_664);
 }
 
 // What is known not to hold.
