@@ -215,7 +215,7 @@ fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
     let lost =
         Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
     let scenarios = [killed(Protocol::Erc), killed(Protocol::Elasticon), lost];
-    assert_eq!(scenarios.each_ref().map(assert_holds), [1_342_333, 875_868, 539_484], "states");
+    assert_eq!(scenarios.each_ref().map(assert_holds), [1_342_333, 876_732, 539_424], "states");
 }
 
 #[test]
