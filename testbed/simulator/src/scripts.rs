@@ -133,9 +133,8 @@ async fn cold_start(lab: &Lab) -> Verdict {
     for machine in lab.cluster.members() {
         lab.cluster.kill(machine, false).await;
     }
-    let (from, port, since) = (MachineId::OUTSIDE, Some(OPENFLOW_PORT), now());
-    let cut = Damage { from, to: owner, port, loses: Loss::All, since, until: Duration::MAX };
-    engine::with(move |engine| engine.network.damage.push(cut)).await;
+    let since = now();
+    cut(MachineId::OUTSIDE, owner, OPENFLOW_PORT, Duration::MAX).await;
     for machine in lab.cluster.members() {
         lab.cluster.start(machine).await;
     }
@@ -208,8 +207,7 @@ async fn lost_syn(lab: &Lab) -> Verdict {
     let uri = format!("http://{}", to.port(HTTP_PORT)).parse()?;
     for lasts in [10, 250, 650].map(Duration::from_millis) {
         let (since, until) = (now(), now() + lasts);
-        let cut = Damage { from, to, port: Some(HTTP_PORT), loses: Loss::All, since, until };
-        engine::with(move |engine| engine.network.damage.push(cut)).await;
+        cut(from, to, HTTP_PORT, until).await;
         baton_proto::connector::reach(&uri, None).await?;
         let in_time = until..until + Duration::from_millis(200);
         ensure(in_time.contains(&now()), format!("{:.3?} for a cut of {lasts:?}", now() - since))?;
@@ -411,10 +409,8 @@ async fn lost_invitation(lab: &Lab) -> Verdict {
         switch.answers(100).await?;
         let candidates = vec![node(lab, to).await?];
         let request = MigrateRequest { candidates, protocol: "direct".to_owned(), ..erc() };
-        let (since, lasts) = (now(), Duration::from_millis(50));
-        let port = Some(PEER_PORT);
-        let cut = Damage { from, to, port, loses: Loss::All, since, until: since + lasts };
-        engine::with(move |engine| engine.network.damage.push(cut)).await;
+        let lasts = Duration::from_millis(50);
+        cut(from, to, PEER_PORT, now() + lasts).await;
         let reset = async {
             sleep(lasts).await;
             assert_eq!(master(switch), Ok(from), "the invitation has arrived");
@@ -432,13 +428,11 @@ async fn cut_off_source(lab: &Lab) -> Verdict {
     switch.set_rate(100);
     switch.answers(50).await?;
     let marker = switch.trap(|moment| moment.what == What::Marker, || {});
-    let cut = async {
+    let fault = async {
         marker.await.expect("the switch runs");
-        let (port, loses) = (Some(PEER_PORT), Loss::All);
-        let cut = Damage { from, to, port, loses, since: now(), until: Duration::MAX };
-        engine::with(move |engine| engine.network.damage.push(cut)).await;
+        cut(from, to, PEER_PORT, Duration::MAX).await;
     };
-    tokio::join!(place(lab, to), cut).0?;
+    tokio::join!(place(lab, to), fault).0?;
     answered_once(&lab.switches).await?;
     let report = VirtualSwitch::verdict([switch]);
     Ok(ensure((3_000_000..5_000_000).contains(&report.longest_gap_us), report)?)
@@ -514,6 +508,12 @@ async fn one_guest(lab: &Lab, mut random: Seeded) -> Verdict {
     assert_ne!(deciding(lab).await?, drained);
     let report = VirtualSwitch::verdict(&lab.switches);
     Ok(ensure((report.lost, report.twice) == (before.lost, before.twice), report)?)
+}
+
+/// Drops the packets of one service in one direction.
+async fn cut(from: MachineId, to: MachineId, port: u16, until: Duration) {
+    let damage = Damage { from, to, port: Some(port), loses: Loss::All, since: now(), until };
+    engine::with(move |engine| engine.network.damage.push(damage)).await;
 }
 
 /// Damages the links between one node and all others.
