@@ -39,6 +39,8 @@ pub(crate) enum Script {
     ColdStart,
     /// Packet-ins that wait for the probes of the ports outlast a lapse of the lease
     LapseInProbes,
+    /// Packet-ins that wait for the probes of the ports outlast a slow move
+    MoveInProbes,
     /// A follower keeps its lease while entries come faster than it can renew
     BusyLog,
     /// A connection that is reset before its process looks at it does not count as refused
@@ -88,6 +90,7 @@ impl Script {
             Self::FrozenCommit => frozen_commit(&*start(1, "").await?).await,
             Self::ColdStart => cold_start(&*start(1, "").await?).await,
             Self::LapseInProbes => lapse_in_probes(&*start(1, "").await?).await,
+            Self::MoveInProbes => move_in_probes(&*start(1, "").await?).await,
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
             Self::EarlyReset => early_reset(&*start(1, "").await?).await,
             Self::LostSyn => lost_syn(&*start(1, "").await?).await,
@@ -145,6 +148,30 @@ async fn cold_start(lab: &Lab) -> Verdict {
 }
 
 async fn lapse_in_probes(lab: &Lab) -> Verdict {
+    outlast_probes(lab, async |owner| {
+        freeze_others(lab, owner, consensus::Timing::default().lease).await;
+        Ok(ensure(lab.switches[0].answered() == 0, "no packet-in has waited for the probes")?)
+    })
+    .await
+}
+
+async fn move_in_probes(lab: &Lab) -> Verdict {
+    outlast_probes(lab, async |owner| {
+        sleep(Duration::from_millis(100)).await;
+        ensure(lab.switches[0].answered() == 0, "no packet-in has waited for the probes")?;
+        let marker = lab.switches[0].trap(|moment| moment.what == What::Marker, || {});
+        let delay_commit = async {
+            marker.await.expect("the switch runs");
+            // The source ticks within this time, and keeps its lease.
+            freeze_others(lab, owner, Duration::from_millis(110)).await;
+        };
+        tokio::join!(place(lab, others(lab, owner)[0]), delay_commit).0
+    })
+    .await
+}
+
+/// Checks that no packet-in is lost if `event` happens while the owner probes the ports.
+async fn outlast_probes(lab: &Lab, event: impl AsyncFnOnce(MachineId) -> Verdict) -> Verdict {
     let (switch, owner) = (&lab.switches[0], leader(&lab.whole().await?));
     place(lab, owner).await?;
     switch.set_rate(1_000);
@@ -154,14 +181,7 @@ async fn lapse_in_probes(lab: &Lab) -> Verdict {
     sleep(Duration::from_millis(100)).await;
     ensure(master(switch)? == owner, "the switch has another owner")?;
     switch.reset_ledger();
-    for machine in others(lab, owner) {
-        engine::freeze(machine).await;
-    }
-    sleep(consensus::Timing::default().lease).await;
-    for machine in others(lab, owner) {
-        engine::thaw(machine).await;
-    }
-    ensure(switch.answered() == 0, "no packet-in has waited for the probes")?;
+    event(owner).await?;
     switch.answers(100).await?;
     switch.quiesce(Duration::from_secs(1)).await;
     let report = VirtualSwitch::verdict([switch]);
@@ -508,6 +528,16 @@ async fn one_guest(lab: &Lab, mut random: Seeded) -> Verdict {
     assert_ne!(deciding(lab).await?, drained);
     let report = VirtualSwitch::verdict(&lab.switches);
     Ok(ensure((report.lost, report.twice) == (before.lost, before.twice), report)?)
+}
+
+async fn freeze_others(lab: &Lab, spared: MachineId, lasts: Duration) {
+    for machine in others(lab, spared) {
+        engine::freeze(machine).await;
+    }
+    sleep(lasts).await;
+    for machine in others(lab, spared) {
+        engine::thaw(machine).await;
+    }
 }
 
 /// Drops the packets of one service in one direction.

@@ -187,6 +187,11 @@ fn a_lapse_of_the_lease_does_not_end_the_wait_for_the_probes() {
 }
 
 #[test]
+fn a_slow_move_does_not_end_the_wait_for_the_probes() {
+    assert!(simulator("script move-in-probes").starts_with("passed"));
+}
+
+#[test]
 fn a_move_commits_right_after_an_election() {
     assert!(simulator("script frozen-commit").starts_with("passed"));
 }

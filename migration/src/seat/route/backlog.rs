@@ -221,17 +221,18 @@ impl<A: App> Seat<A> {
 
     /// Ends a pause of answers that has reached no marker, and lets a hand-over wait for a source that makes progress.
     pub(super) fn tick_backlog(&mut self, out: &mut impl Io) {
-        let awaits_probes = self.gate.backlog().awaits_probes;
+        let (awaits_probes, has_probed) =
+            (self.gate.backlog().awaits_probes, self.app.has_probed());
         if awaits_probes {
             self.app.expect_held(self.gate.backlog().len());
         }
-        // No hand-over waits for the probes.
-        let ends = if awaits_probes {
-            self.app.has_probed() || !self.gate.is_open()
+        let ends = if self.gate.is_open() {
+            has_probed || !awaits_probes
         } else {
-            self.gate.is_open()
+            // A backlog that moves waits for the winner's probes. One that the source must finish would hold up the hand-over.
+            awaits_probes && self.is_catching_up()
         };
-        if self.app.has_probed() || self.gate.mode() == Mode::Discard {
+        if has_probed || self.gate.mode() == Mode::Discard {
             self.gate.backlog_mut().awaits_probes = false;
         }
         if ends {
