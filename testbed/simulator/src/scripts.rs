@@ -37,6 +37,8 @@ pub(crate) enum Script {
     FrozenCommit,
     /// After all nodes have restarted, a switch that cannot reach its owner is served within 5 s
     ColdStart,
+    /// Standbys that have seen no checkpoint yet notice that the owner is cut off from its switch
+    NewStandbys,
     /// Packet-ins that wait for the probes of the ports outlast a lapse of the lease
     LapseInProbes,
     /// Packet-ins that wait for the probes of the ports outlast a slow move
@@ -89,6 +91,7 @@ impl Script {
             Self::KilledLeader => killed_leader(&*start(1, "").await?).await,
             Self::FrozenCommit => frozen_commit(&*start(1, "").await?).await,
             Self::ColdStart => cold_start(&*start(1, "").await?).await,
+            Self::NewStandbys => new_standbys(&*start(1, "").await?).await,
             Self::LapseInProbes => lapse_in_probes(&*start(1, "").await?).await,
             Self::MoveInProbes => move_in_probes(&*start(1, "").await?).await,
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
@@ -141,6 +144,18 @@ async fn cold_start(lab: &Lab) -> Verdict {
     for machine in lab.cluster.members() {
         lab.cluster.start(machine).await;
     }
+    switch.set_rate(100);
+    switch.answers(1).await?;
+    let waited = now() - since;
+    Ok(ensure(waited < crate::checks::MAX_OUTAGE, format!("served after {waited:.3?}"))?)
+}
+
+async fn new_standbys(lab: &Lab) -> Verdict {
+    let switch = &lab.switches[0];
+    let (owner, since) = (master(switch)?, now());
+    cut(MachineId::OUTSIDE, owner, OPENFLOW_PORT, Duration::MAX).await;
+    cut(owner, MachineId::OUTSIDE, OPENFLOW_PORT, Duration::MAX).await;
+    others(lab, owner).into_iter().for_each(|machine| switch.cut(machine.0.into()));
     switch.set_rate(100);
     switch.answers(1).await?;
     let waited = now() - since;

@@ -202,6 +202,11 @@ fn a_cold_start_does_not_wait_long_for_an_owner_that_is_cut_off() {
 }
 
 #[test]
+fn new_standbys_notice_an_owner_that_is_cut_off() {
+    assert!(simulator("script new-standbys").starts_with("passed"));
+}
+
+#[test]
 fn a_node_that_stalls_is_no_candidate() {
     assert!(simulator("script stalling-node").starts_with("passed"));
 }

@@ -401,8 +401,9 @@ impl Checkpoints {
 
     pub(super) fn unconfirmed(&self, owner: NodeId, switches: usize) -> Option<Unconfirmed> {
         let (first, last) = (self.copies.unanswered().next()?.0.number, self.copies.last_number());
-        let usual_wait = pause(switches);
-        self.copies.unplaced().is_none().then_some(Unconfirmed { owner, first, last, usual_wait })
+        // The copies before the first checkpoint share one number. An owner that is cut off never sends that checkpoint.
+        let unplaced = if self.lacks_positions() { self.copies.kept().len() as u64 - 1 } else { 0 };
+        Some(Unconfirmed { owner, first, last: last + unplaced, usual_wait: pause(switches) })
     }
 
     pub(super) fn is_answered(&self, stamp: Option<Stamp>) -> bool {
