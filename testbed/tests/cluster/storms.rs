@@ -81,14 +81,18 @@ async fn floods_of_echoes_and_errors_are_answered_in_turn_and_not_logged_one_by_
 
 /// Writes a flood, and returns how many echoes come back.
 async fn echoes(stream: &mut TcpStream, flood: &[u8]) -> usize {
-    let (mut reader, mut writer) = stream.split();
+    let (reader, mut writer) = stream.split();
     let read = async {
-        let (mut bytes, mut buffer) = (0, vec![0; 64 << 10]);
-        // A reply is as long as its echo request. A switch without an owner gets little else.
-        while bytes < (FLOOD + 1) * ECHO.len() {
-            bytes += reader.read(&mut buffer).await.unwrap();
+        const ECHO_REPLY: u8 = 3;
+        let (mut reader, mut replies, mut header) = (tokio::io::BufReader::new(reader), 0, [0; 8]);
+        // The node's own requests come between the replies.
+        while replies <= FLOOD {
+            reader.read_exact(&mut header).await.unwrap();
+            let length = usize::from(u16::from_be_bytes([header[2], header[3]]));
+            reader.read_exact(&mut vec![0; length - header.len()]).await.unwrap();
+            replies += usize::from(header[1] == ECHO_REPLY);
         }
-        bytes / ECHO.len()
+        replies
     };
     let both = async { tokio::join!(writer.write_all(flood), read) };
     let (written, echoes) = timeout(LONG, both).await.expect("all echoes");
