@@ -1,6 +1,9 @@
 //! Hostile peers at a node's ports cost established sessions nothing.
 
 use super::common::*;
+use bytes::BytesMut;
+use openflow::framing::next_frame;
+use openflow::{Frame, Message};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 use testbed::faults::storm::{self, Outcome, Plan, greeted};
@@ -56,6 +59,8 @@ async fn a_byte_at_a_time_is_a_greeting_too() {
 
 /// `OFPT_ECHO_REQUEST` of OpenFlow 1.3.
 const ECHO: [u8; 8] = [4, 2, 0, 8, 0, 0, 0, 7];
+/// An echo with one byte of data, which tells its reply from the others.
+const LAST_ECHO: [u8; 9] = [4, 2, 0, 9, 0, 0, 0, 8, 1];
 /// `OFPT_ERROR` of OpenFlow 1.3: `OFPET_BAD_REQUEST`, under a transaction id that no request had.
 const ERROR: [u8; 12] = [4, 1, 0, 12, 0, 0, 0, 9, 0, 1, 0, 1];
 const FLOOD: usize = 50_000;
@@ -70,29 +75,31 @@ async fn floods_of_echoes_and_errors_are_answered_in_turn_and_not_logged_one_by_
     let before = log_lines(&lab.cluster, node, "");
     let mut stream = greeted(lab.cluster.openflow(node), usize::MAX).await.unwrap();
     // The reply to the last echo shows that all errors were handled.
-    let flood = [ECHO.repeat(FLOOD), ERROR.repeat(FLOOD), ECHO.to_vec()].concat();
+    let flood = [ECHO.repeat(FLOOD), ERROR.repeat(FLOOD), LAST_ECHO.to_vec()].concat();
     let (answered, echoes) = tokio::join!(lab.answers(200), echoes(&mut stream, &flood));
     answered.unwrap();
-    assert_eq!(echoes, FLOOD + 1);
+    assert_eq!(echoes, FLOOD);
     let reported = log_lines(&lab.cluster, node, "") - before;
     assert!(reported < 100, "{reported} lines for {FLOOD} errors");
     exactly_once(&lab).await;
 }
 
-/// Writes a flood, and returns how many echoes come back.
+/// Writes a flood, and returns how many echoes come back before [`LAST_ECHO`].
 async fn echoes(stream: &mut TcpStream, flood: &[u8]) -> usize {
-    let (reader, mut writer) = stream.split();
+    let (mut reader, mut writer) = stream.split();
     let read = async {
-        const ECHO_REPLY: u8 = 3;
-        let (mut reader, mut replies, mut header) = (tokio::io::BufReader::new(reader), 0, [0; 8]);
-        // The node's own requests come between the replies.
-        while replies <= FLOOD {
-            reader.read_exact(&mut header).await.unwrap();
-            let length = usize::from(u16::from_be_bytes([header[2], header[3]]));
-            reader.read_exact(&mut vec![0; length - header.len()]).await.unwrap();
-            replies += usize::from(header[1] == ECHO_REPLY);
+        let (mut buffer, mut replies) = (BytesMut::new(), 0);
+        loop {
+            assert_ne!(reader.read_buf(&mut buffer).await.unwrap(), 0, "the node has hung up");
+            while let Some(bytes) = next_frame(&mut buffer).unwrap() {
+                match Frame::decode(&bytes).unwrap().message {
+                    Message::EchoReply(data) if data.is_empty() => replies += 1,
+                    Message::EchoReply(_) => return replies,
+                    // The node's own requests come between the replies.
+                    _ => {}
+                }
+            }
         }
-        replies
     };
     let both = async { tokio::join!(writer.write_all(flood), read) };
     let (written, echoes) = timeout(LONG, both).await.expect("all echoes");
