@@ -144,10 +144,7 @@ async fn cold_start(lab: &Lab) -> Verdict {
     for machine in lab.cluster.members() {
         lab.cluster.start(machine).await;
     }
-    switch.set_rate(100);
-    switch.answers(1).await?;
-    let waited = now() - since;
-    Ok(ensure(waited < crate::checks::MAX_OUTAGE, format!("served after {waited:.3?}"))?)
+    served_in_time(switch, since).await
 }
 
 async fn new_standbys(lab: &Lab) -> Verdict {
@@ -156,6 +153,11 @@ async fn new_standbys(lab: &Lab) -> Verdict {
     cut(MachineId::OUTSIDE, owner, OPENFLOW_PORT, Duration::MAX).await;
     cut(owner, MachineId::OUTSIDE, OPENFLOW_PORT, Duration::MAX).await;
     others(lab, owner).into_iter().for_each(|machine| switch.cut(machine.0.into()));
+    served_in_time(switch, since).await
+}
+
+/// Checks that the switch gets an answer soon after an outage that began at `since`.
+async fn served_in_time(switch: &VirtualSwitch, since: Duration) -> Verdict {
     switch.set_rate(100);
     switch.answers(1).await?;
     let waited = now() - since;
