@@ -57,8 +57,9 @@ async fn a_byte_at_a_time_is_a_greeting_too() {
     timeout(LONG, greeted(lab.cluster.openflow(1), 1)).await.unwrap().unwrap();
 }
 
+const ECHO_XID: u8 = 7;
 /// `OFPT_ECHO_REQUEST` of OpenFlow 1.3.
-const ECHO: [u8; 8] = [4, 2, 0, 8, 0, 0, 0, 7];
+const ECHO: [u8; 8] = [4, 2, 0, 8, 0, 0, 0, ECHO_XID];
 /// An echo with one byte of data, which tells its reply from the others.
 const LAST_ECHO: [u8; 9] = [4, 2, 0, 9, 0, 0, 0, 8, 1];
 /// `OFPT_ERROR` of OpenFlow 1.3: `OFPET_BAD_REQUEST`, under a transaction id that no request had.
@@ -92,10 +93,11 @@ async fn echoes(stream: &mut TcpStream, flood: &[u8]) -> usize {
         loop {
             assert_ne!(reader.read_buf(&mut buffer).await.unwrap(), 0, "the node has hung up");
             while let Some(bytes) = next_frame(&mut buffer).unwrap() {
-                match Frame::decode(&bytes).unwrap().message {
-                    Message::EchoReply(data) if data.is_empty() => replies += 1,
-                    Message::EchoReply(_) => return replies,
-                    // The node's own requests come between the replies.
+                let frame = Frame::decode(&bytes).unwrap();
+                match frame.message {
+                    Message::EchoReply(data) if !data.is_empty() => return replies,
+                    Message::EchoReply(_) if frame.xid.0 == u32::from(ECHO_XID) => replies += 1,
+                    // The node also sends requests, and may still answer an echo of the greeting.
                     _ => {}
                 }
             }
