@@ -32,7 +32,6 @@ const DELAYS: Delays = Delays { source_us: 3_000, target_us: 5_000, switch_us: 2
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: judges timing"]
 async fn a_tiny_bench_loses_nothing_and_no_hop_escapes_its_delay() {
-    admit_alone().await;
     let outcome: Outcome = run(&request(), |_| ()).await.unwrap();
     assert!(outcome.is_good(), "{}", table::verdict(&outcome));
     assert_eq!((outcome.migrations, outcome.failed), (13, 0));

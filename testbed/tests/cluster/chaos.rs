@@ -1,6 +1,5 @@
 //! Short runs of `testbed faults`, with all of its checks.
 
-use super::common::*;
 use std::time::Duration;
 use testbed::faults::chaos::leader;
 use testbed::faults::chaos::{self, Kind, Plan};
@@ -9,7 +8,6 @@ use testbed::faults::operators::{self, Procedure};
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn randomised_faults_break_no_promise() {
-    admit(8).await;
     let kinds = vec![Kind::Kill, Kind::Stop, Kind::Isolate, Kind::MinorityLeader, Kind::OneWay];
     let plan = Plan {
         nodes: 3,
@@ -32,7 +30,6 @@ async fn randomised_faults_break_no_promise() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn leaders_die_while_nodes_come_and_go() {
-    admit(8).await;
     let plan = leader::Plan { nodes: 3, kills: 2, seed: 31, baton: None };
     let outcome = leader::run(&plan, |line| println!("{line}")).await.unwrap();
     assert!(outcome.is_good(), "{outcome:#?}");
@@ -63,7 +60,6 @@ async fn each_check_of_the_routine_steps_finds_its_mistake() {
 }
 
 async fn operate(kinds: &[Procedure]) -> operators::Outcome {
-    admit(8).await;
     let plan = operators::Plan { steps: kinds.len(), seed: 1, kinds: kinds.to_vec(), baton: None };
     operators::run(&plan, drop).await.unwrap()
 }

@@ -1,15 +1,14 @@
-//! What the tests share: admission to the processors, clusters, waits and checks. All of it panics on failure.
+//! What the tests share: clusters, waits and checks. All of it panics on failure.
 
 use migration::ownership::{Level, Protocol};
 use serde_json::Value;
 use std::cell::RefCell;
 use std::fs;
-use std::io::Write;
 use std::sync::LazyLock;
-use std::time::Instant;
+use std::thread::available_parallelism;
 pub(super) use testbed::harness::cluster::Options;
 pub(super) use testbed::harness::*;
-use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Exit codes of `baton`, which scripts rely on.
 pub(super) const DONE: i32 = 0;
@@ -21,57 +20,10 @@ pub(super) const UNHEALTHY: i32 = 5;
 pub(super) const STILL_RUNNING: i32 = 6;
 pub(super) const NOT_AUTHORISED: i32 = 8;
 
-/// Nodes that may run at the same time.
-static CAPACITY: LazyLock<usize> =
-    LazyLock::new(|| 6 * std::thread::available_parallelism().map_or(1, usize::from));
-
-/// Waits until the machine has room for this many nodes. The room is the test's until its thread ends.
-pub(super) async fn admit(nodes: usize) {
-    static ROOM: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*CAPACITY));
-    thread_local!(static HELD: RefCell<Option<Turn>> = const { RefCell::new(None) });
-    let nodes = nodes.min(*CAPACITY);
-    let turn = match HELD.take().filter(|held| held.permit.num_permits() >= nodes) {
-        Some(held) => held,
-        None => Turn {
-            permit: ROOM.acquire_many(nodes as u32).await.unwrap(),
-            test: std::thread::current().name().unwrap_or_default().to_owned(),
-            began: Instant::now(),
-        },
-    };
-    HELD.set(Some(turn));
-}
-
-/// A test's room on the machine. Its duration goes to the file that `testbed/test.sh` names in `TEST_TIMES`.
-struct Turn {
-    permit: SemaphorePermit<'static>,
-    test: String,
-    began: Instant,
-}
-
-impl Drop for Turn {
-    fn drop(&mut self) {
-        let Some(path) = std::env::var_os("TEST_TIMES") else { return };
-        let (seconds, nodes) = (self.began.elapsed().as_secs_f64(), self.permit.num_permits());
-        let line = format!("{seconds:.1} s  testbed cluster {} (room for {nodes})\n", self.test);
-        let mut file = fs::File::options().create(true).append(true).open(path).unwrap();
-        file.write_all(line.as_bytes()).unwrap();
-    }
-}
-
-/// Waits for the whole machine. A test calls it first if it saturates the processors or judges timing.
-pub(super) async fn admit_alone() {
-    let is_beside_compilers = std::env::var("TEST_PART").is_ok_and(|part| part == "shared");
-    assert!(!is_beside_compilers, r#"this test needs #[ignore = "test-all: judges timing"]"#);
-    // The semaphore is fair, so each of these tests in its queue would hold up all tests behind it.
-    static QUEUE: Mutex<()> = Mutex::const_new(());
-    let _first = QUEUE.lock().await;
-    admit(*CAPACITY).await;
-}
-
 /// Returns three nodes with [`LONG_LEASES`], for tests that share the processors with many others.
 ///
 /// docs/failover.md: "On machines that pause for hundreds of milliseconds, raise all values together". Tests of what a crash does to
-/// packet-ins take `Options::default()` instead, and get twice the room.
+/// packet-ins take `Options::default()` instead.
 pub(super) fn long_leases() -> Options {
     configured("")
 }
@@ -86,11 +38,14 @@ pub(super) fn secured() -> Options {
     Options { tls: Tls::ButSwitches, ..long_leases() }
 }
 
+/// Waits until a processor has no other test of this process. The test keeps it until its thread ends.
 pub(super) async fn prepare_cluster(options: Options) -> Cluster {
-    let nodes = (options.nodes + options.joiners / 2) as usize;
-    // Short leases need idle processors, and so do TLS handshakes, which run at a low priority.
-    let is_tolerant = options.extra.starts_with(LONG_LEASES) && options.tls == Tls::default();
-    admit(if is_tolerant { nodes } else { 2 * nodes.max(3) }).await;
+    static PROCESSORS: LazyLock<Semaphore> =
+        LazyLock::new(|| Semaphore::new(available_parallelism().map_or(1, usize::from)));
+    thread_local!(static HELD: RefCell<Option<SemaphorePermit<'static>>> = const { RefCell::new(None) });
+    if HELD.with_borrow(Option::is_none) {
+        HELD.set(Some(PROCESSORS.acquire().await.unwrap()));
+    }
     Cluster::prepare(options).await.unwrap()
 }
 

@@ -19,7 +19,6 @@ async fn found(extra: &str, round_trip_ms: u64, sync_ms: u64) -> Cluster {
 }
 
 async fn found_with(options: Options, round_trip_ms: u64, sync_ms: u64) -> Cluster {
-    admit(3).await;
     let mut cluster = Cluster::prepare(Options { proxied: true, ..options }).await.unwrap();
     cluster.allow_slow_disks().await.unwrap();
     set(&cluster, round_trip_ms, sync_ms);
@@ -153,7 +152,6 @@ async fn a_long_election_timeout_needs_no_other_setting() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn faults_while_the_timing_changes_break_no_promise() {
-    admit(6).await;
     let plan = Plan {
         nodes: 3,
         faults: 3,

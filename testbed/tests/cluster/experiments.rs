@@ -43,7 +43,6 @@ fn number(row: &BTreeMap<String, String>, column: &str) -> f64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn protocols_meet_the_same_load_and_take_at_least_their_hops() {
-    admit(4).await;
     let home = tempfile::tempdir().unwrap();
     let gml = r#"graph [ node [ id 0 label "=1+1" ] node [ id 1 label "=1+1" ] edge [ source 0 target 1 ] ]"#;
     fs::write(home.path().join("two.gml"), gml).unwrap();
@@ -88,7 +87,6 @@ async fn a_wrong_file_starts_nothing_and_leaves_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn an_interrupted_experiment_keeps_its_finished_runs() {
-    admit(4).await;
     let home = tempfile::tempdir().unwrap();
     let child = begin(
         home.path(),
@@ -113,7 +111,6 @@ async fn an_interrupted_experiment_keeps_its_finished_runs() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_program_relieves_an_overloaded_node_and_a_freeze_loses_packet_ins() {
-    admit(4).await;
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("load.csv"), "Time;s1\r\n0;0\r\n1,5;100\r\n").unwrap();
     let file = format!(
@@ -145,7 +142,6 @@ async fn a_program_relieves_an_overloaded_node_and_a_freeze_loses_packet_ins() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn the_tutorial_leads_to_a_figure() {
-    admit(6).await;
     let (page, home) = (include_str!("../../../docs/experiments.md"), tempfile::tempdir().unwrap());
     let tutorial = chapter(page, "From a topology to a figure");
     fs::write(home.path().join("mine.yaml"), &blocks(tutorial, "yaml")[0]).unwrap();
@@ -158,7 +154,6 @@ async fn the_tutorial_leads_to_a_figure() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn the_pool_follows_the_load_and_loses_nothing() {
-    admit(5).await;
     let home = tempfile::tempdir().unwrap();
     let rates = (1..=8).map(|switch| format!("0,s{switch},25\n7,s{switch},2\n"));
     fs::write(
@@ -182,7 +177,6 @@ async fn the_pool_follows_the_load_and_loses_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_function_finds_the_first_owners_and_gets_its_move_and_its_node() {
-    admit(5).await;
     let home = tempfile::tempdir().unwrap();
     let policy = "import time\ntime.sleep(2)\ndef policy(cluster):\n    \
         return {it: 1 for it in cluster.switches if it.owner == 3 and it.load > 0}, 4";
@@ -201,7 +195,6 @@ async fn a_function_finds_the_first_owners_and_gets_its_move_and_its_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn switches_with_hosts_move_over_tls_and_narrow_links() {
-    admit(4).await;
     let home = tempfile::tempdir().unwrap();
     let file = format!(
         "topology: linear,2\ndelays: [{{delay: 2ms}}]\nlinks: {{jitter: 1ms, bandwidth: 50Mbit}}\n\

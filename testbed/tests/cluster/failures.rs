@@ -1,7 +1,6 @@
 //! Hand-overs in which something fails at a moment that the switch sees; `testbed faults migrations` does the
 //! same at every moment.
 
-use super::common::*;
 use migration::ownership::Protocol;
 use testbed::faults::handover::{Campaign, Case, Ended, Fault, Phase, Trial, Victim};
 
@@ -18,8 +17,6 @@ fn case(protocol: Protocol, victim: Victim, fault: Fault, phase: &str) -> Case {
 
 /// Carries cases out and returns what became of them; fails if anything is wrong.
 async fn run_cases(cases: &[Case]) -> Vec<Trial> {
-    // Delays decide which candidate wins, and load on the processors would change that.
-    admit_alone().await;
     let mut campaign = Campaign::new(None, "", RATE, SEED);
     let mut trials = vec![];
     for case in cases {

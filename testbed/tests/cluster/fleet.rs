@@ -6,7 +6,6 @@ use testbed::bench::fleet::{Common, drain, idle, policy, pool, race, ranking};
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: judges timing"]
 async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_release() {
-    admit_alone().await;
     let options = idle::Options {
         switches: 0,
         seconds: 3,
@@ -20,7 +19,6 @@ async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_releas
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn the_balancer_evens_out_a_recorded_load_that_stays_uneven_without_it() {
-    admit(3).await;
     let row =
         |(dpid, rate)| serde_json::json!({ "dpid": format!("{dpid}"), "packet_ins_per_s": rate });
     let rows: Vec<_> = [150, 50, 150, 50].into_iter().enumerate().map(row).collect();
@@ -56,7 +54,6 @@ async fn a_pool_of_32_nodes_and_2000_switches_stays_healthy() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn the_benchmarks_of_drains_and_rankings_run() {
-    admit(6).await;
     let common = Common::default;
     let options = drain::Options { switches: vec![30], rate: 30, parallel: 64, common: common() };
     let drained = &drain::run(&options).await.unwrap()[0];
@@ -74,7 +71,6 @@ async fn the_benchmarks_of_drains_and_rankings_run() {
 }
 
 async fn stays_healthy(nodes: u64, switches: u64, seconds: u64) {
-    admit_alone().await;
     let (controllers, long_leases, common) = (3, true, Common::default());
     let options = pool::Options { nodes, switches, controllers, seconds, long_leases, common };
     let outcome = pool::run(&options).await.unwrap();
@@ -85,7 +81,6 @@ async fn stays_healthy(nodes: u64, switches: u64, seconds: u64) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: judges timing on three clusters"]
 async fn a_far_frozen_or_overloaded_loser_delays_no_race() {
-    admit_alone().await;
     let options = race::Options {
         nodes: vec![3, 5, 9],
         migrations: 15,

@@ -38,7 +38,6 @@ async fn ask(baton: &Path, admin: &str, arguments: &[&str]) -> Result<Value, Str
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind() {
-    admit(4).await;
     let baton = beside_this_executable("baton").unwrap();
     let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
     let port = ports.take().unwrap().to_string();
@@ -104,7 +103,6 @@ async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind(
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_lab_grows_with_its_load_and_shrinks_after_it() {
-    admit(5).await;
     let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
     let page = include_str!("../../../docs/balancing.md");
     let line = page.split('`').find(|text| text.starts_with("baton lab ")).unwrap();
@@ -138,7 +136,6 @@ fn rate(of: &Value) -> f64 {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_lab_shows_why_its_application_does_not_start() {
-    admit(1).await;
     let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
     let app = temp.path().join("broken");
     fs::write(&app, "#!/bin/sh\necho a library is missing\nexit 1\n").unwrap();

@@ -1,7 +1,6 @@
 //! System tests: real `baton` processes with virtual switches.
 //!
-//! They run the `baton` of their own profile, which `cargo test --workspace` builds. Tests mostly wait, so pass a
-//! high `--test-threads`: `common::admit` limits the load.
+//! They run the `baton` of their own profile, which `cargo test --workspace` builds.
 
 #![allow(clippy::unwrap_used)]
 

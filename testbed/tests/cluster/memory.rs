@@ -9,14 +9,12 @@ use testbed::harness::cluster::beside_this_executable;
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_flood_stays_within_the_budget_and_its_memory_returns() {
-    admit(8).await;
     flood(20, 6, LONG_LEASES).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: a minute's flood"]
 async fn a_node_with_512_mib_keeps_its_lease_under_a_flood_of_200_switches() {
-    admit_alone().await;
     flood(200, 60, "").await;
 }
 

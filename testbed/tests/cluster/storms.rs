@@ -28,7 +28,6 @@ async fn a_storm_of_tls_handshakes_does_neither() {
 }
 
 async fn storm(tls: bool, from: Ipv4Addr) -> Outcome {
-    admit_alone().await;
     let plan = Plan {
         half_open: 2_000,
         connects_per_second: 1_000,

@@ -23,39 +23,33 @@ const V0_2: Release = Release { version: "0.2", commit: released::SECOND, level:
 const V0_3: Release = Release { version: "0.3", commit: released::THIRD, level: 3, switches: 8 };
 const V0_4: Release = Release { version: "0.4", commit: released::FOURTH, level: 4, switches: 9 };
 
-/// Makes one test for each release from each of these functions. The attributes are the tiers for older releases, and for the last.
-macro_rules! for_each_release {
-    ($($(#[$older:meta] #[$last:meta])? $test:ident,)*) => {$(
-        mod $test {
-            #[tokio::test(flavor = "multi_thread")]
-            $(#[$older])?
-            async fn from_0_1() { super::$test(super::V0_1).await }
-
-            #[tokio::test(flavor = "multi_thread")]
-            $(#[$older])?
-            async fn from_0_2() { super::$test(super::V0_2).await }
-
-            #[tokio::test(flavor = "multi_thread")]
-            $(#[$older])?
-            async fn from_0_3() { super::$test(super::V0_3).await }
-
-            #[tokio::test(flavor = "multi_thread")]
-            $(#[$last])?
-            async fn from_0_4() { super::$test(super::V0_4).await }
-        }
-    )*};
+/// Makes one test for each of these releases from each of these functions.
+macro_rules! for_releases {
+    (@tests $test:ident [$($name:ident: $release:ident),*] $tier:tt) => {
+        mod $test { $(for_releases!(@test $test $name $release $tier);)* }
+    };
+    (@test $test:ident $name:ident $release:ident [$($tier:meta)?]) => {
+        #[tokio::test(flavor = "multi_thread")]
+        $(#[$tier])?
+        async fn $name() { super::$test(super::$release).await }
+    };
+    ($releases:tt $($(#[$tier:meta])? $test:ident,)*) => {
+        $(for_releases!(@tests $test $releases [$($tier)?]);)*
+    };
 }
 
-for_each_release! {
+for_releases! {
+    [from_0_1: V0_1, from_0_2: V0_2, from_0_3: V0_3, from_0_4: V0_4]
     data_opens_whole,
     a_snapshot_founds_a_cluster,
-    #[ignore = "long: needs released programs"]
+}
+
+for_releases! {
+    [from_0_4: V0_4]
     #[ignore = "test-all: needs released programs"]
     nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost,
-    #[ignore = "long: needs released programs"]
     #[ignore = "test-all: needs released programs"]
     an_upgrade_is_abandoned_half_way_and_survives_the_death_of_a_leader,
-    #[ignore = "long: needs released programs"]
     #[ignore = "test-all: needs released programs"]
     a_cluster_that_was_stopped_as_a_whole_goes_on_with_all_that_it_had,
 }
@@ -339,4 +333,18 @@ async fn a_snapshot_founds_a_cluster(release: Release) {
         until_json(&cluster, "cluster show", "its limit", |it| it["standbys"] == "1").await;
     }
     cluster.call(&["audit", "verify"]).await.unwrap();
+}
+
+mod long {
+    use super::*;
+
+    for_releases! {
+        [from_0_1: V0_1, from_0_2: V0_2, from_0_3: V0_3]
+        #[ignore = "long: needs released programs"]
+        nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost,
+        #[ignore = "long: needs released programs"]
+        an_upgrade_is_abandoned_half_way_and_survives_the_death_of_a_leader,
+        #[ignore = "long: needs released programs"]
+        a_cluster_that_was_stopped_as_a_whole_goes_on_with_all_that_it_had,
+    }
 }
