@@ -18,7 +18,7 @@ macro_rules! short_and_full {
 
             #[test]
             #[ignore = "long: ten times the runs"]
-            fn full() { super::$test(10) }
+            fn long() { super::$test(10) }
         }
     )*};
 }
@@ -137,17 +137,6 @@ fn a_barrier_that_is_late_or_refused_doubles_nothing(scale: u64) {
     }
 }
 
-/// The first release did, and so does a cluster with a member that runs it.
-#[test]
-#[ignore = "long: many runs; the model checker has the short form"]
-fn what_others_do_to_a_switch_ends_no_migration_badly_from_the_second_level_on() {
-    for fault in [Fault::Usurper, Fault::SwitchAway, Fault::ChannelLost] {
-        assert_faultless(&run(only(fault)));
-        let first = run(Options { level: Level::FIRST.0, ..only(fault) });
-        assert!(!first.failures.is_empty(), "{fault:?} goes unnoticed at the first level");
-    }
-}
-
 fn more_faults_at_once_lose_only_what_no_node_has(scale: u64) {
     let outcome = run(Options { seed: 500_000, runs: 30 * scale, faults: 3, ..Options::default() });
     assert_faultless(&outcome);
@@ -171,4 +160,19 @@ fn a_changing_timing_never_allows_two_writers(scale: u64) {
     let outcome = run(Options { runs: 10 * scale, distance: true, ..Options::default() });
     assert_faultless(&outcome);
     assert!(outcome.tally.retimed > 10 * scale, "the timing hardly changed: {:?}", outcome.tally);
+}
+
+mod long {
+    use super::*;
+
+    /// The first release did, and so does a cluster with a member that runs it.
+    #[test]
+    #[ignore = "long: many runs; the model checker has the short form"]
+    fn what_others_do_to_a_switch_ends_no_migration_badly_from_the_second_level_on() {
+        for fault in [Fault::Usurper, Fault::SwitchAway, Fault::ChannelLost] {
+            assert_faultless(&run(only(fault)));
+            let first = run(Options { level: Level::FIRST.0, ..only(fault) });
+            assert!(!first.failures.is_empty(), "{fault:?} goes unnoticed at the first level");
+        }
+    }
 }

@@ -141,12 +141,6 @@ fn the_winner_of_a_direct_move_awaits_no_invitation_in_a_new_session() {
 }
 
 #[test]
-#[ignore = "long: a campaign"]
-fn many_seeds_keep_the_promises_and_replay() {
-    simulator("campaign --runs=100 --twice");
-}
-
-#[test]
 fn ranked_candidates_avoid_a_node_with_bursts() {
     let (ranked, random) = (json("ranking"), json("ranking --random"));
     let us = |waited: &Value, name| waited[name].as_f64().unwrap();
@@ -241,4 +235,14 @@ fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
 #[ignore = "test-all: slow"]
 fn one_guest_decides_through_moves_and_failures() {
     assert!(simulator("script one-guest").starts_with("passed"));
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "long: a campaign"]
+    fn many_seeds_keep_the_promises_and_replay() {
+        simulator("campaign --runs=100 --twice");
+    }
 }

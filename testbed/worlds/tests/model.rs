@@ -62,7 +62,7 @@ fn erc_and_a_small_race_are_exact_and_a_planted_flaw_is_found() {
     assert!(broken(&check(&Scenario { flaw: Some(Flaw::LoserStays), ..race }, 1)).is_some());
 }
 
-/// The short form of the tests below: it leaves out the kinds of faults that have the most states.
+/// The short form of the tests with one fault of any kind: it leaves out the kinds of faults that have the most states.
 #[test]
 #[ignore = "test-all: slow"]
 fn a_kill_a_lost_message_or_a_cancel_loses_nothing_under_any_protocol() {
@@ -108,14 +108,6 @@ fn a_backlog_is_answered_in_order_whether_it_moves_stays_or_returns() {
     assert_holds(&Scenario { candidates: 2, ..slow(Protocol::Erc, Backlog::Moves, 1) });
 }
 
-#[test]
-#[ignore = "long: many states"]
-fn a_backlog_survives_one_fault_of_any_kind() {
-    for protocol in [Protocol::Erc, Protocol::ErcE2sS2e, Protocol::ErcPrecopy, Protocol::Direct] {
-        assert_holds(&slow(protocol, Backlog::Moves, 1).with(1, &FaultKind::ALL));
-    }
-}
-
 fn assert_one_fault(protocols: &[Protocol]) {
     let chosen = STATES.into_iter().filter(|(protocol, ..)| protocols.contains(protocol));
     let explore = |protocol| assert_holds(&Scenario::new(protocol, 1, 1).with(1, &FaultKind::ALL));
@@ -131,39 +123,9 @@ fn one_fault_of_any_kind_loses_nothing_under_erc() {
 }
 
 #[test]
-#[ignore = "long: many states"]
-fn one_fault_of_any_kind_loses_nothing_where_the_source_stays() {
-    assert_one_fault(&[Protocol::ErcM2eS2m, Protocol::ErcM2eE2m]);
-}
-
-#[test]
-#[ignore = "long: many states"]
-fn one_fault_of_any_kind_loses_nothing_where_the_target_starts() {
-    assert_one_fault(&[Protocol::ErcE2sS2e, Protocol::ErcM2sE2m]);
-}
-
-#[test]
-#[ignore = "long: many states"]
-fn one_fault_of_any_kind_loses_nothing_under_elasticon() {
-    assert_one_fault(&[Protocol::Elasticon]);
-}
-
-#[test]
-#[ignore = "long: many states"]
-fn one_fault_of_any_kind_loses_nothing_under_direct() {
-    assert_one_fault(&[Protocol::Direct]);
-}
-
-#[test]
 #[ignore = "test-all: slow"]
 fn one_fault_of_any_kind_loses_nothing_with_pre_copy() {
     assert_one_fault(&[Protocol::ErcPrecopy]);
-}
-
-#[test]
-#[ignore = "long: many states"]
-fn a_race_of_two_with_pre_copy_survives_the_death_of_anybody() {
-    assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 612_245);
 }
 
 #[test]
@@ -206,34 +168,6 @@ fn a_race_of_two_without_packet_ins_survives_a_death_and_a_broken_stream() {
     for protocol in [Protocol::Erc, Protocol::Elasticon, Protocol::ErcPrecopy] {
         assert_holds(&Scenario::new(protocol, 2, 0).with(1, &kinds));
     }
-}
-
-#[test]
-#[ignore = "long: many states"]
-fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
-    let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
-    let lost =
-        Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
-    let scenarios = [killed(Protocol::Erc), killed(Protocol::Elasticon), lost];
-    assert_eq!(scenarios.each_ref().map(assert_holds), [1_342_333, 876_732, 539_424], "states");
-}
-
-#[test]
-#[ignore = "long: many states"]
-fn a_race_that_loses_its_source_needs_the_packet_ins_of_both_candidates() {
-    let killed = Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::Killed]);
-    let found = check(&Scenario { flaw: Some(Flaw::BackupIsIgnored), ..killed }, 1);
-    assert_eq!(
-        broken(&found).map(|(property, _)| property),
-        Some("P2 each packet-in takes effect")
-    );
-}
-
-#[test]
-#[ignore = "long: many states"]
-fn a_race_of_two_survives_a_lost_session() {
-    let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
-    assert_good(&lost, 733_091);
 }
 
 #[test]
@@ -525,4 +459,78 @@ fn a_wrong_suspicion_loses_nothing_and_never_lets_two_nodes_write() {
 fn a_restart_of_the_switch_undoes_a_suspicion_only_if_new_sessions_do_not_wait_for_the_log() {
     assert_eq!(wrong_suspicion(BestEffort, true, true), [""; 0]);
     assert_eq!(wrong_suspicion(BestEffort, true, false), ["two writers"]);
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn a_backlog_survives_one_fault_of_any_kind() {
+        for protocol in [Protocol::Erc, Protocol::ErcE2sS2e, Protocol::ErcPrecopy, Protocol::Direct]
+        {
+            assert_holds(&slow(protocol, Backlog::Moves, 1).with(1, &FaultKind::ALL));
+        }
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn one_fault_of_any_kind_loses_nothing_where_the_source_stays() {
+        assert_one_fault(&[Protocol::ErcM2eS2m, Protocol::ErcM2eE2m]);
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn one_fault_of_any_kind_loses_nothing_where_the_target_starts() {
+        assert_one_fault(&[Protocol::ErcE2sS2e, Protocol::ErcM2sE2m]);
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn one_fault_of_any_kind_loses_nothing_under_elasticon() {
+        assert_one_fault(&[Protocol::Elasticon]);
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn one_fault_of_any_kind_loses_nothing_under_direct() {
+        assert_one_fault(&[Protocol::Direct]);
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn a_race_of_two_with_pre_copy_survives_the_death_of_anybody() {
+        assert_good(
+            &Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]),
+            612_245,
+        );
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
+        let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
+        let lost = Scenario::new(Protocol::Erc, 2, 1)
+            .with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
+        let scenarios = [killed(Protocol::Erc), killed(Protocol::Elasticon), lost];
+        assert_eq!(scenarios.each_ref().map(assert_holds), [1_342_333, 876_732, 539_424], "states");
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn a_race_that_loses_its_source_needs_the_packet_ins_of_both_candidates() {
+        let killed = Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::Killed]);
+        let found = check(&Scenario { flaw: Some(Flaw::BackupIsIgnored), ..killed }, 1);
+        assert_eq!(
+            broken(&found).map(|(property, _)| property),
+            Some("P2 each packet-in takes effect")
+        );
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn a_race_of_two_survives_a_lost_session() {
+        let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
+        assert_good(&lost, 733_091);
+    }
 }

@@ -407,8 +407,12 @@ fn no_move_or_crash_shows_in_a_history() {
     assert!((1..=10).any(shows), "the comparison misses lost events");
 }
 
-#[test]
-#[ignore = "long: 10,000 histories"]
-fn no_move_or_crash_shows_in_many_histories() {
-    compare_histories(10_000);
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "long: 10,000 histories"]
+    fn no_move_or_crash_shows_in_many_histories() {
+        compare_histories(10_000);
+    }
 }
