@@ -11,7 +11,6 @@ configuration. Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, waits): random --moves 4 --timeout-ms 5000 --lease-ms 2000
-# scenario(short, waits): ryu-firewall --moves 4 --timeout-ms 5000 --lease-ms 2000
 # scenario(long, alone): random ryu-firewall
 
 import argparse

@@ -9,7 +9,6 @@ Pings leave every 10 ms. The victim is started again before the next kill. Ends 
 came back each time, the installed flows lost no ping, and the guest's policy still holds.
 """
 
-# scenario(short, busy): os-ken --times 1 --timeout-ms 5000
 # scenario(long, busy): ryu ryu-stp ryu-rest os-ken os-ken-stp os-ken-rest faucet
 
 import argparse

@@ -11,7 +11,6 @@ JSON object; exits 0 only if all is well.
 """
 
 # Three Faucets need more than one processor. docs/guests.md: "If guests fall behind, moves are refused, and packets can be lost."
-# scenario(short, alone): faucet --moves 6 --timeout-ms 5000
 # scenario(long, alone): ryu ryu-stp ryu-rest os-ken os-ken-stp os-ken-rest faucet
 
 import argparse

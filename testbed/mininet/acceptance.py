@@ -13,8 +13,6 @@ pingall must lose nothing before, during and after. Ends with one JSON object; e
 """
 
 # scenario(short, waits, tls): --rounds 13 --frames 1000
-# scenario(short, waits, tls): --protocols OpenFlow10 --rounds 5 --frames 1000
-# scenario(short, waits, tls): --protocols OpenFlow15 --rounds 5 --frames 1000
 # scenario(long, busy, tls): --full
 # scenario(long, busy, tls): --protocols OpenFlow10
 # scenario(long, busy, tls): --protocols OpenFlow15

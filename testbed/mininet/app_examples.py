@@ -6,7 +6,6 @@
 Ends with one JSON object, which says how often each was used; exits 0 only if all is well.
 """
 
-# scenario(short, busy): dhcp
 # scenario(long, busy): --rounds 5
 
 import argparse

@@ -6,7 +6,6 @@
 The application's state, its flows and the frames that it sends must be the same. Ends with one JSON object.
 """
 
-# scenario(short, busy): --histories 2
 # scenario(long, busy): --histories 20
 
 import argparse

@@ -7,7 +7,6 @@ Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, busy, tls): python --migrations 12 --kills 2
-# scenario(short, busy, tls): rust --migrations 12 --kills 2
 # scenario(short, busy, tls): mistakes
 # scenario(short, busy, tls): versions
 # scenario(short, busy, tls): examples

@@ -5,7 +5,6 @@
 # With --short it has less load, and the nodes are further apart. The bounds are the same. docs/experiments.md says of the sum: "The rest
 # of the measured time is processing, disks and queues", and longer delays keep a slow machine's share of it small.
 #
-# scenario(short, alone, tls): --short
 # scenario(long, alone, tls)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"

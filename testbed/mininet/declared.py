@@ -9,9 +9,7 @@
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, busy, tls): many --switches 2 --flows 1000
 # scenario(short, busy, tls): upsets --migrations 20 --failovers 2 --restarts 1
-# scenario(short, waits, tls): corpus --flows 50
 # scenario(short, waits): written
 # scenario(long, busy, tls): many
 # scenario(long, busy, tls): upsets

@@ -7,7 +7,6 @@ During each fault, no frame may be lost or wait for more than 5 s, and the two s
 says healthy for 5 s, a sound node is killed too, and the same must hold. Ends with one JSON object.
 """
 
-# scenario(short, waits): --kinds large-packets,hanging-disk,between-two,set-back,from-openflow
 # scenario(long, busy): --minutes 60
 
 import argparse

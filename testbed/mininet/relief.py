@@ -6,8 +6,7 @@
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, alone): moves choices guests limits --times 9 --behind-s 1
-# scenario(short, busy): kills --times 10 --behind-s 1
+# scenario(short, alone): moves guests limits --times 9 --behind-s 1
 # scenario(long, alone)
 
 import argparse

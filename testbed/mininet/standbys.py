@@ -6,8 +6,7 @@
 Every switch is connected to every node. Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, busy): reads crashes --behind-s 1
-# scenario(long, alone): answers crashes
+# scenario(long, alone)
 
 import argparse
 import json

@@ -7,7 +7,6 @@ The switch is connected to node 1 only, so node 2 has to pass everything on. End
 object; exits 0 only if all is well.
 """
 
-# scenario(short, waits, tls): --flows 1500
 # scenario(long, busy, tls)
 
 import argparse

@@ -4,7 +4,6 @@
 #
 #     testbed/openapi/run.sh [REQUESTS_FOR_EACH_ROUTE]
 #
-# scenario(short, waits, host): 5
 # scenario(long, waits, host)
 set -euo pipefail
 . "$(dirname "$0")/../common.sh"
