@@ -8,7 +8,7 @@ and an owner is killed. Every query of every dashboard must return data, and the
 may appear at 1, where `increase()` does not see it.
 """
 
-# scenario(short, waits)
+# scenario(long, waits)
 
 import json
 import math

@@ -7,10 +7,10 @@ Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, busy, tls): python --migrations 12 --kills 2
-# scenario(short, busy, tls): mistakes
-# scenario(short, busy, tls): versions
-# scenario(short, busy, tls): examples
-# scenario(short, busy, tls): started
+# scenario(long, busy, tls): mistakes
+# scenario(long, busy, tls): versions
+# scenario(long, busy, tls): examples
+# scenario(long, busy, tls): started
 # scenario(short, busy): absent agenda
 # scenario(long, busy, tls): python rust --migrations 1000 --kills 50
 

@@ -8,7 +8,7 @@ killed one must come back as a standby. Then every node is killed at once: after
 must have the owner that it had, and no older token. Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, busy, tls)
+# scenario(long, busy, tls)
 
 import json
 import sys

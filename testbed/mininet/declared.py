@@ -10,7 +10,7 @@ Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, busy, tls): upsets --migrations 20 --failovers 2 --restarts 1
-# scenario(short, waits): written
+# scenario(long, waits): written
 # scenario(long, busy, tls): many
 # scenario(long, busy, tls): upsets
 # scenario(long, waits, tls): corpus

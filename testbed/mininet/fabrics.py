@@ -7,7 +7,7 @@ Half of the hosts that ping each other are connected by `baton connect`. Ends wi
 is well.
 """
 
-# scenario(short, busy, tls): clos --seconds 3 --cuts 1
+# scenario(long, busy, tls): clos --seconds 3 --cuts 1
 # scenario(long, busy, tls)
 
 import argparse

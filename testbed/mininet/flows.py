@@ -8,7 +8,7 @@ Baton's own flow is deleted, and replaced: the owner must put it back, and nobod
 exits 0 only if all is well.
 """
 
-# scenario(short, waits)
+# scenario(long, waits)
 
 import json
 import time

@@ -53,7 +53,7 @@ net.stop()
 TIMING = f"BatonCluster.__init__.__defaults__ = (None, {LONG_LEASES!r}, None)\n"
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_names():
     """Switches move by the names of their bridges, whatever their datapath ids; equal ids are named at once."""
     with Net(line({"s0": None, "s1": "00000000000000AB", "leaf": "1"}), LONG_LEASES) as net:
@@ -80,7 +80,7 @@ def try_names():
         net.stop()
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_stock():
     """`mn` without `--switch` and with two controllers, on a topology with delays: it has one cluster, and moves as slowly as its hops."""
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
@@ -93,7 +93,7 @@ def try_stock():
     assert " 0% dropped (6/6" in said and "actions=" in said and migration["phases"]["total_us"] >= 8 * 20_000, said
 
 
-# scenario(short, waits)
+# scenario(long, waits)
 def try_examples():
     """Mininet's examples with several controllers, and an export of MiniEdit, run with only the controller class changed."""
     folder = Path(examples.__file__).parent
@@ -106,7 +106,7 @@ def try_examples():
         assert [(it["owner"], len(it["connected"])) for it in switches[:2]] == [(1, 3), (2, 3)], said
 
 
-# scenario(short, waits)
+# scenario(long, waits)
 def try_in_band():
     """Three nodes on hosts of their own switches find no leader; `doctor` points to the recipe, which ends that."""
     start_open_vswitch()
@@ -132,7 +132,7 @@ def try_in_band():
     net.stop()
 
 
-# scenario(short, waits)
+# scenario(long, waits)
 def try_without_roles() -> None:
     """Open vSwitch 2.15.0 fails to record roles, as a later one does with this schema. The plugin can also allow `naive`."""
     schema = json.loads(Path("/usr/share/openvswitch/vswitch.ovsschema").read_text())

@@ -188,7 +188,7 @@ def try_tls():
     return follow(tls=True)
 
 
-# scenario(short, waits)
+# scenario(long, waits)
 def try_minority():
     """A node without a majority, which has missed a removal, does not add the removed node again."""
     with one_bridge(Pool()) as pool:
@@ -212,7 +212,7 @@ def try_minority():
         assert pool.count(3, "changed the switch") == written, pool.tail(3)
 
 
-# scenario(short, waits)
+# scenario(long, waits)
 def try_certificates():
     """Plain text is refused, and a bridge whose id is pinned to another certificate stays as it is."""
     with one_bridge(Pool(tls=True)) as pool:
@@ -230,7 +230,7 @@ def try_certificates():
         assert listed("controller", "s2") == sorted(before)
 
 
-# scenario(short, waits)
+# scenario(long, waits)
 def try_secured() -> None:
     """After TLS is turned on, one manager with `ssl:` brings the switch back, with its flows."""
     with one_bridge(Pool()) as pool:

@@ -16,7 +16,7 @@ from harness import LONG_LEASES, Clos, Line, Net, Ping, lost, ofctl, set_link, s
 BRIDGE = "plain"
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_plain_bridge():
     """A plain bridge closes a loop: one port serves it, the other is blocked, and an alarm says so."""
     with Net(Line(), LONG_LEASES) as net:
@@ -34,7 +34,7 @@ def try_plain_bridge():
         sh(f"ip link del {BRIDGE}")
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_filtered():
     """Switches of a ring drop LLDP frames after its links are known: no frame goes round."""
     with Net(Line(switches=4, ring=True), LONG_LEASES) as net:
@@ -47,7 +47,7 @@ def try_filtered():
         net.assert_quiet()
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_vlans():
     """Two routers share an address in two VLANs (VRRP), and the bridge's own port has an address."""
     with Net(Line(), LONG_LEASES) as net:
@@ -65,7 +65,7 @@ def try_vlans():
                 assert not lost(host, address, 5), f"{host.name} to {address}"
 
 
-# scenario(short, busy, tls)
+# scenario(long, busy, tls)
 def try_silent_move():
     """A silent host's cable moves to another switch: it is reached there at once."""
     with Net(Line(), LONG_LEASES) as net:
@@ -96,7 +96,7 @@ def try_mends():
         return {"cuts": cuts, "mends": mends}
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_late_owner():
     """A link returns to a ring while the owner of the link that must close is frozen: no broadcast comes twice."""
     with Net(Line(switches=5, ring=True), LONG_LEASES) as net:

@@ -3,7 +3,7 @@
 #
 #     sudo testbed/mininet/pingall.sh TOPOLOGY
 #
-# scenario(short, waits, tls): torus,3,3
+# scenario(long, waits, tls): torus,3,3
 # scenario(long, waits, tls): single,3
 # scenario(long, waits, tls): linear,4
 # scenario(short, waits, tls): tree,2

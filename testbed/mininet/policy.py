@@ -76,7 +76,7 @@ def edit_lists(edits: int) -> dict:
     return result
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_stateful():
     """One host may open connections to another, also with large pings; a denied host is not even resolved."""
     with Net(Line(), LONG_LEASES) as net:
@@ -92,7 +92,7 @@ def try_stateful():
         assert said == ["dropped: rule 3 (deny all) denies it"], said
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_expectations():
     """`apply` refuses what breaks an expectation, lists who gains or loses access, and warns of rules that do nothing."""
     with Net(Line(), LONG_LEASES) as net:
@@ -120,7 +120,7 @@ def try_expectations():
         wait_until("the ports' states", lambda: [it["state"] for it in net.cluster.ask("port", "list")["switches"][0]["objects"]] == ["on-link", "no-port"])
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_routing():
     """Hosts of two VLANs reach each other, their gateway, and a network behind a router; known ones also without a node."""
     with Net(LinearTopo(2, 2), LONG_LEASES) as net:
@@ -168,7 +168,7 @@ def try_protection():
         return {"lost": costs}
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_addresses():
     """Addresses that are reused, given up, shared or made by SLAAC; `host forget`; and a flow that mirrors to the controller."""
     with Net(Line(), LONG_LEASES) as net:
@@ -227,7 +227,7 @@ def try_downgrade():
         wait_until("port 69", lambda: Datagrams(h1, h3.IP(), [h3], count=1, port=69).wait() == (1, [1]))
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_upgrade():
     """A cluster of the last release with rules and VLANs upgrades under traffic, and nothing denied passes."""
     newest, named = find_baton(), os.environ.get("BATON")
@@ -285,7 +285,7 @@ def try_speed():
         return {"add_flows_s": plain, "declared_s": declared, "ratio": round(declared / plain, 2), "rules_s": ruled}
 
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 def try_growth():
     """Ten times the hosts cost at most ten times the flows."""
     with Net(Line(), LONG_LEASES) as net:

@@ -6,7 +6,7 @@
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, waits, tls)
+# scenario(long, waits, tls)
 
 import json
 import re

@@ -98,7 +98,7 @@ def try_reactive() -> None:
     keeps_rules("OpenFlow13", REACTIVE)
 
 
-# scenario(short, waits)
+# scenario(long, waits)
 def try_plain_flows() -> None:
     keeps_rules("OpenFlow10")
 
@@ -150,7 +150,7 @@ def try_recovered() -> None:
         lift(net)
 
 
-# scenario(short, waits)
+# scenario(long, waits)
 def try_restored() -> None:
     def objects() -> list[str]:
         return re.findall(r"group_id=.*|meter=1 ", ofctl("dump-groups", "s1") + ofctl("dump-meters", "s1"))
