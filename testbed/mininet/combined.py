@@ -7,8 +7,8 @@ Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, waits): --short edits patches effects inherited expectations
-# scenario(short, waits): --short balanced boxes groups upgraded
-# scenario(short, waits): --short tallies neighbours transfers segments
+# scenario(short, waits): --short balanced boxes routers groups upgraded
+# scenario(short, waits): --short tallies tables spines uplinks neighbours transfers segments
 # scenario(long, alone)
 
 import argparse

@@ -103,7 +103,7 @@ def try_plain_flows() -> None:
     keeps_rules("OpenFlow10")
 
 
-# scenario(long, waits)
+# scenario(short, waits)
 def try_other_version() -> None:
     """The rules are in the pipeline and the new cluster would write plain flows, and the other way round."""
     settings = [f'{LONG_LEASES}[openflow]\nversions = ["{version}"]\n' for version in ("1.3", "1.0")]
@@ -116,7 +116,7 @@ def try_other_version() -> None:
             lift(net)
 
 
-# scenario(long, waits)
+# scenario(short, waits)
 def try_guest() -> None:
     """A guest's "delete all flows" spares the rules: first those of the pipeline, and then plain flows."""
     with Net(SingleSwitchTopo(4), LONG_LEASES, protocols="OpenFlow13") as net:
