@@ -21,7 +21,7 @@ import sandbox
 from baton import find_baton, wait_until
 from demos.site import paced, raw
 from harness import ofctl, say, sh
-from same_tables import RELEASE
+from same_tables import RELEASE_0_4
 from together.campus import Campus
 from together.streams import Stream
 
@@ -124,7 +124,7 @@ def main() -> None:
         goals["cut with many hosts"] = cuts[20_000] / cuts[2_000], 2
     if "rules" in options.parts:
         found["this"] = new = measure_rules(find_baton(), options.rules, CUTS)
-        released = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE], text=True).strip()
+        released = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE_0_4], text=True).strip()
         found["released"] = old = measure_rules(released, options.rules, 0)
         goals |= {key: (new[key] / old[key], limit) for key, limit in (("install_s", 1 / 3), ("install_mib", 1 / 3), ("messages_for_a_set", 0.01))}
         goals["cut in an edit"] = new["cut_in_edit_s"] / new["cut_s"], 2

@@ -36,7 +36,7 @@ LISTS = [
     [{"allow": "udp,tp_dst=70"}, {"deny": "udp,tp_dst=69"}, {"allow": "udp"}],
     [{"deny": "tcp"}, {"allow": "udp,tp_dst=70"}, {"allow": "udp,tp_dst=71"}, {"deny": "udp"}],
 ]
-RELEASE = "8a06a6d"
+RELEASE_0_2 = "8a06a6d"
 
 
 # scenario(short, waits, tls)
@@ -229,9 +229,9 @@ def try_downgrade():
 
 # scenario(long, waits, tls)
 def try_upgrade():
-    """A cluster of the last release with rules and VLANs upgrades under traffic, and nothing denied passes."""
+    """A cluster of release 0.2 with rules and VLANs upgrades under traffic, and nothing denied passes."""
     newest, named = find_baton(), os.environ.get("BATON")
-    os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE], text=True).strip()
+    os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE_0_2], text=True).strip()
     with Net(LinearTopo(2, 2), LONG_LEASES + "[openflow]\ntable = 1\n", wait_for_hosts=False) as net:
         os.environ["BATON"] = named or newest
         cluster, sender, receiver, stranger = net.cluster, net["h1s1"], net["h1s2"], net["h2s2"]

@@ -1,16 +1,17 @@
 #!/usr/bin/env python3
 """Random sites get the same flows, groups and meters as with the last release, and an upgrade rewrites none of them.
 
-    sudo python3 testbed/mininet/same_tables.py [--first SEED] [--sites 20]
+    sudo python3 testbed/mininet/same_tables.py [--first SEED] [--sites 20] [--release COMMIT]
 
 The release sets a site up, and is upgraded node by node, while its switches move between the releases in both directions.
 Then the switches lose everything, and the new nodes fill them again.
-Only the rise to level 5 changes flows: it adds some, and gives those with several paths another hash.
+From release 0.4, the rise to level 5 changes flows: it adds some, and gives those with several paths another hash.
 Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, waits): --first 3 --sites 2
 # scenario(long, waits)
+# scenario(long, waits): --release b72aab77
 
 import argparse
 import json
@@ -33,7 +34,8 @@ from harness import (
 )
 from sites import Trial, ip
 
-RELEASE = "b72aab77"
+RELEASE = "0178b95d"
+RELEASE_0_4 = "b72aab77"
 # A flow's age has milliseconds, and Open vSwitch reads its clock once for many flows.
 AGE_ERROR_S = 0.05
 # docs/network.md: "A switch that changes to reactive mode keeps the pipeline's two meters. No flow uses them then, and Baton does not restore them."
@@ -47,29 +49,30 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--first", type=int, default=1)
     parser.add_argument("--sites", type=int, default=20)
+    parser.add_argument("--release", choices=(RELEASE, RELEASE_0_4), default=RELEASE)
     options = parser.parse_args()
     sandbox.enter()
     Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
     newest, counts = find_baton(), Counter()
-    os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE], text=True).strip()
+    os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", options.release], text=True).strip()
     for seed in range(options.first, options.first + options.sites):
         with running_cluster(3, LONG_LEASES) as cluster:
             trial = Trial(random.Random(seed), cluster, Counter())
             try:
-                counts.update(compare(trial, newest))
+                counts.update(compare(trial, options.release, newest))
             except (AssertionError, Failure) as error:
-                raise SystemExit(f"{error}\nreplay: testbed/mininet/same_tables.py --first {seed} --sites 1") from error
+                raise SystemExit(f"{error}\nreplay: testbed/mininet/same_tables.py --first {seed} --sites 1 --release {options.release}") from error
             trial.take_down()
     assert all(counts[kind] for kind in ("flows", "groups", "meters")), f"some kinds of objects were never compared: {counts}"
     print(json.dumps(dict(sorted(counts.items()))), flush=True)
 
 
-def compare(trial: Trial, newest: str) -> Counter:
+def compare(trial: Trial, release: str, newest: str) -> Counter:
     """Returns how many objects of each kind were compared."""
     trial.build()
     reconnect_quickly()
     # Without any `mtu`, release 0.4 limits routed packets to 1,500 bytes, and this one does not (docs/upgrades.md).
-    trial.edit(names_mtu=True)
+    trial.edit(names_mtu=release == RELEASE_0_4)
     trial.move_a_switch()
     trial.announce()
     add_services(trial)
@@ -84,8 +87,7 @@ def compare(trial: Trial, newest: str) -> Counter:
     assert not (rewritten := written_since(trial.switches, since)), f"the upgrade has rewritten {rewritten}"
     upgrade(trial.cluster, newest, (3,))
     raised = settled(trial.switches)
-    rehashed = lambda objects: {(*it[:2], re.sub(r"cookie=\w+(.*bundle_load\()(eth_src|symmetric_l4)(,\d+,hrw)", r"\1\3", it[2])) for it in objects}
-    changed = [it for it in rehashed(released) ^ rehashed(raised) if not OF_FIFTH_LEVEL.search(it[2])]
+    changed = beyond_fifth_level(released, raised) if release == RELEASE_0_4 else list(released ^ raised)
     changed += [(switch, flow) for switch, flow in written_since(trial.switches, since) if (switch, "flows", flow) in released]
     assert not changed, f"the new level has changed {changed}"
     for switch in trial.switches:
@@ -96,6 +98,12 @@ def compare(trial: Trial, newest: str) -> Counter:
     if "chains" in trial.file["apps"]:
         remove_chains(trial)
     return Counter(["sites", trial.file["forwarding"], *trial.file["apps"], *(kind for _, kind, _ in released)])
+
+
+def beyond_fifth_level(released: set, raised: set) -> list:
+    """Returns the differences that the rise to level 5 does not explain."""
+    rehashed = lambda objects: {(*it[:2], re.sub(r"cookie=\w+(.*bundle_load\()(eth_src|symmetric_l4)(,\d+,hrw)", r"\1\3", it[2])) for it in objects}
+    return [it for it in rehashed(released) ^ rehashed(raised) if not OF_FIFTH_LEVEL.search(it[2])]
 
 
 def written_since(switches: list[str], since: float) -> list[tuple[str, str]]:

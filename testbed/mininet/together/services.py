@@ -12,7 +12,7 @@ from unittest.mock import patch
 from baton import find_baton, wait_until
 from demos.site import ROOT, raw, spawn
 from harness import ofctl, running_cluster
-from same_tables import RELEASE, upgrade
+from same_tables import RELEASE, RELEASE_0_4, upgrade
 
 from .campus import Campus, carries, receive, run
 from .rules import STATEFUL
@@ -162,7 +162,7 @@ def boxes(_):
 
 def upgraded(is_short: bool) -> None:
     """Connections under stateful rules, to a virtual address and through a chain, outlast an upgrade."""
-    for release in (RELEASE,) if is_short else (RELEASE, WITH_DECLARED_SERVICES):
+    for release in (RELEASE,) if is_short else (RELEASE, RELEASE_0_4, WITH_DECLARED_SERVICES):
         upgrade_from(release)
 
 
