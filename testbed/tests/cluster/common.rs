@@ -77,7 +77,13 @@ pub(super) async fn start_adjusted(
 
 /// Runs a command line of `baton` that needs no quoting, and checks its exit code.
 pub(super) async fn expect(cluster: &Cluster, line: &str, code: i32) -> Call {
-    let call = cluster.baton(&line.split(' ').collect::<Vec<_>>()).await.unwrap();
+    expect_with(cluster, line, &[], code).await
+}
+
+/// Does the same with more arguments, which may contain spaces.
+pub(super) async fn expect_with(cluster: &Cluster, line: &str, more: &[&str], code: i32) -> Call {
+    let arguments = Vec::from_iter(line.split(' ').chain(more.iter().copied()));
+    let call = cluster.baton(&arguments).await.unwrap();
     assert_eq!(call.code, code, "{call}");
     assert!(code == DONE || !call.stderr.trim().is_empty(), "no reason is given: {call}");
     call

@@ -102,8 +102,13 @@ async fn a_replica_that_differs_and_a_node_of_another_cluster_are_alarms_until_t
     let config = cluster.configuration(3);
     let unrelated =
         concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/releases/0.4/cluster.snapshot");
-    let restore = format!("snapshot restore {unrelated} --config {}", config.display());
-    expect(&cluster, &restore, DONE).await;
+    expect_with(
+        &cluster,
+        "snapshot restore --config",
+        &[config.to_str().unwrap(), unrelated],
+        DONE,
+    )
+    .await;
     cluster.run(3).unwrap();
     until_condition(&cluster, 1, "other-cluster").await;
     until_logged(&cluster, 1, "refused a node of another cluster").await;

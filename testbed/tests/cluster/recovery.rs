@@ -93,7 +93,9 @@ async fn a_named_founder_that_finds_a_snapshot_of_release_0_3_waits_and_is_recov
     edit(&cluster, 2, |text| format!("{text}[backup]\ndir = {dir:?}\n"));
     cluster.run_all().unwrap();
     until_logged(&cluster, 2, &format!("baton snapshot recover {file}")).await;
-    recover(&cluster, 2, &file, DONE).await;
+    let config = cluster.configuration(2);
+    expect_with(&cluster, "snapshot recover --config", &[config.to_str().unwrap(), &file], DONE)
+        .await;
     until_names(&cluster, "4=n2 5=n1").await;
     let is_kept = |state: &serde_json::Value| state.to_string().contains("grüß");
     until_json(&cluster, "app state scans", "an application's state", is_kept).await;

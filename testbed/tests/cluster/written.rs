@@ -37,7 +37,8 @@ async fn until_names(cluster: &Cluster, names: &[&str]) -> Value {
 async fn apply(cluster: &Cluster, text: &str, options: &str) -> Call {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, text).unwrap();
-    expect(cluster, &format!("apply -f {}{options}", file.path().display()), DONE).await
+    expect_with(cluster, &format!("apply{options} -f"), &[file.path().to_str().unwrap()], DONE)
+        .await
 }
 
 #[tokio::test(flavor = "multi_thread")]
