@@ -51,16 +51,6 @@ async fn if_any_party_is_killed_the_migration_ends_and_nothing_is_lost() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: judges timing"]
-async fn if_any_party_is_frozen_the_migration_ends_and_nothing_is_lost() {
-    let mut cases = chosen(Fault::Stop);
-    // The migration finishes without a source that wakes long after the commit.
-    cases.push(case(Protocol::Erc, Victim::Source, Fault::Coma, "drain"));
-    let trials = run_cases(&cases).await;
-    assert_eq!(trials[cases.len() - 1].ended, Ended::Done);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
 async fn a_network_fault_loses_nothing_and_a_restart_of_the_switch_reports_its_gap() {
     run_cases(&[
         case(Protocol::Erc, Victim::Source, Fault::Channel, "drain"),

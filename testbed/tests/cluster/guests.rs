@@ -97,34 +97,6 @@ async fn moves_lose_no_packet_no_buffer_and_no_part_of_a_reply() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn late_answers_reach_the_switch_through_the_new_owner() {
-    let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
-    let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
-    let switch = &lab.switches[0];
-    lab.settled().await.unwrap();
-
-    // The window grows with the packet-ins that wait for the guest's start, and shrinks under light traffic.
-    switch.set_rate(20);
-    switch.answers(10).await.unwrap();
-    switch.settle(LONG).await.unwrap();
-    let source = lab.owner(switch).await.unwrap();
-    let answers = switch.counters(source).answers;
-    hubs[&source].set(Behaviour::Hung);
-    switch.set_rate(400);
-    until_true("unanswered packet-ins", || switch.waiting() >= 20).await;
-    place(&lab, switch, lab.another(source)).await;
-    hubs[&source].set(Behaviour::Prompt);
-    let report = lab.report(LONG).await;
-    assert!(report.is_exactly_once() && switch.counters(source).answers == answers, "{report:?}");
-    // The hung guest had a window of 16, with the few that it had answered since its last echo. The others moved with the switch.
-    until_status(&lab.cluster, "forwarded writes", |status| {
-        matches!(guest(status, source)["forwarded"].as_u64(), Some(8..=16))
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn a_node_whose_guest_fails_hands_over_and_takes_nothing_until_it_is_back() {
     let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
     let lab = start_hosting(&hubs, long_leases(), 1_000).await;

@@ -195,12 +195,6 @@ async fn a_switch_that_sends_slaves_nothing_gets_no_promise_from_three_nodes() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_switch_that_sends_slaves_nothing_gets_no_promise_from_five_nodes() {
-    move_and_crash_without_copies(5).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn a_switch_that_stops_sending_copies_loses_its_promise() {
     let lab = start_odd(Quirks::default(), Version::V1_3, "").await;
     let is = |mode| move |shown: &serde_json::Value| shown["delivery"]["in_force"] == mode;

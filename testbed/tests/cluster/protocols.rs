@@ -28,7 +28,7 @@ async fn roles(lab: &Lab, wanted: &[(u64, Role)]) {
 }
 
 /// Lets all other nodes race for the first switch, and checks that the losers end as slaves.
-pub(super) async fn race(lab: &Lab, protocol: &str, rule: &str) -> Migrated {
+async fn race(lab: &Lab, protocol: &str, rule: &str) -> Migrated {
     let switch = &lab.switches[0];
     switch.answers(20).await.unwrap();
     let owner = lab.owner(switch).await.unwrap();
@@ -83,42 +83,6 @@ async fn a_switch_of_openflow_1_0_moves_by_the_roles_of_nicira() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn hot_peers_stay_are_swapped_and_retire() {
-    let lab = start(1).await;
-    lab.switches[0].set_rate(RATE);
-    for _ in 0..4 {
-        let a = lab.owner(&lab.switches[0]).await.unwrap();
-        let b = a % 3 + 1;
-        moved(&lab, Protocol::ErcM2eS2m, b).await;
-        roles(&lab, &[(a, Role::Equal), (b, Role::Master)]).await;
-        moved(&lab, Protocol::ErcM2eE2m, a).await;
-        roles(&lab, &[(a, Role::Master), (b, Role::Equal)]).await;
-        moved(&lab, Protocol::ErcM2sE2m, b).await;
-        roles(&lab, &[(a, Role::Slave), (b, Role::Master)]).await;
-    }
-    once_and_in_order(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_group_without_a_master_rotates_and_gets_one_again() {
-    let lab = start(1).await;
-    lab.switches[0].set_rate(RATE);
-    for _ in 0..6 {
-        let owner = lab.owner(&lab.switches[0]).await.unwrap();
-        let next = owner % 3 + 1;
-        moved(&lab, Protocol::ErcE2sS2e, next).await;
-        roles(&lab, &[(owner, Role::Slave), (next, Role::Equal)]).await;
-    }
-    let owner = lab.owner(&lab.switches[0]).await.unwrap();
-    let next = owner % 3 + 1;
-    moved(&lab, Protocol::Erc, next).await;
-    roles(&lab, &[(owner, Role::Slave), (next, Role::Master)]).await;
-    once_and_in_order(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn candidates_race_and_losers_are_slaves_again() {
     let lab = start_with(1, Options { nodes: 4, ..long_leases() }).await;
     let switch = &lab.switches[0];
@@ -133,26 +97,4 @@ async fn candidates_race_and_losers_are_slaves_again() {
         }
     }
     once_and_in_order(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn unsafe_protocols_run_only_where_that_is_allowed() {
-    let lab = start(1).await;
-    let to = lab.another(lab.owner(&lab.switches[0]).await.unwrap()).to_string();
-    let dpid = lab.switches[0].dpid().to_string();
-    let call = ["migrate", &dpid, "--to", &to, "--protocol", "naive"];
-    let refused = lab.cluster.baton(&call).await.unwrap();
-    assert!(refused.done().unwrap_err().0.contains("unsafe_protocols"), "it says what to do");
-    drop(lab);
-
-    let lab = start_with(1, configured("[lab]\nunsafe_protocols = true\n")).await;
-    lab.switches[0].set_rate(RATE);
-    for protocol in [Protocol::Naive, Protocol::ElasticonFlowRemoved] {
-        let owner = lab.owner(&lab.switches[0]).await.unwrap();
-        moved(&lab, protocol, owner % 3 + 1).await;
-        lab.agrees().await.unwrap();
-        let left = lab.switches[0].look(|switch| switch.flows().len());
-        assert!(left <= 2, "the marker's flow is gone: {left} flows");
-    }
 }

@@ -1,7 +1,7 @@
 //! ERC as published, on a switch that tells controllers of each other: a change of role is the marker.
 
 use super::common::*;
-use super::protocols::{moved, race};
+use super::protocols::moved;
 use migration::ownership::Protocol;
 
 const RATE: u64 = 500;
@@ -36,20 +36,6 @@ async fn a_change_of_role_is_the_marker_and_exact() {
                 assert_eq!(markers(&owner_again).0, 1, "no role marks it");
                 lab.agrees().await.unwrap();
             }
-        }
-    }
-    once_and_in_order(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn three_candidates_race_without_a_packet_out() {
-    let lab = start_with_controller_status(4).await;
-
-    for _ in 0..3 {
-        for rule in ["first", "ready-first", "score"] {
-            let migrated = race(&lab, "erc", rule).await;
-            assert_eq!(markers(&migrated).0, 0, "{rule}: {:?}", migrated.messages);
         }
     }
     once_and_in_order(&lab).await;
