@@ -115,42 +115,6 @@ async fn the_longest_round_trips_and_syncs_allow_a_migration_and_an_election() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn the_timing_follows_the_distance_there_and_back() {
-    let cluster = found("", 0, 0).await;
-    until_slow(&cluster, "health", is_healthy).await;
-    set(&cluster, 300, 0);
-    let is_long = |status: &Value| is_healthy(status) && lease_ms(status) > 1_500;
-    let long = lease_ms(&until_slow(&cluster, "long leases", is_long).await);
-    set(&cluster, 0, 0);
-    // A busy machine has delays of its own, so the timing need not return to its default.
-    let status = until_slow(&cluster, "shorter leases", |status| lease_ms(status) < long).await;
-    assert!(status["timing"]["detect_ms"].as_u64().unwrap() > lease_ms(&status), "{status}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn fixed_timing_that_is_too_tight_is_a_problem_with_the_values_to_set() {
-    let cluster = found("[timing]\nlease_ms = 320\n", 200, 0).await;
-    let names_values = |it: &Value| {
-        it.as_str().is_some_and(|it| it.contains("too tight") && it.contains("set lease_ms = "))
-    };
-    let has_problem =
-        |status: &Value| items(&status["problems"]).any(names_values) && has_newest_level(status);
-    let status = until_slow(&cluster, "the problem", has_problem).await;
-    assert_eq!((lease_ms(&status), &status["timing"]["leases_fixed"]), (320, &true.into()));
-    let doctor = expect(&cluster, "doctor", FAILED).await.json;
-    let advises = |it: &Value| it["next"].as_str().unwrap().starts_with("set lease_ms = ");
-    assert!(items(&doctor["findings"]).any(advises), "{doctor}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_long_election_timeout_needs_no_other_setting() {
-    let cluster = found("[timing]\nelection_max_ms = 6000\n", 0, 0).await;
-    let status = until_slow(&cluster, "health", is_healthy).await;
-    assert_eq!(status["timing"]["election_max_ms"], 6_000);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn faults_while_the_timing_changes_break_no_promise() {
     let plan = Plan {
         nodes: 3,

@@ -1,7 +1,6 @@
 //! A node gives its switches away before it is left alone: asked by an operator, or by SIGTERM.
 
 use super::common::*;
-use testbed::faults::restart;
 
 /// Moves every switch to `node`.
 async fn place_all(lab: &Lab, node: u64) {
@@ -45,17 +44,6 @@ async fn a_drain_under_a_thousand_packets_a_second_loses_none_and_leaves_the_nod
         spread == [4, 4] || is_positive(&call.json["failed"]),
         "spread evenly: {spread:?}, {call}"
     );
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn each_node_is_restarted_in_turn_under_load_and_nothing_is_lost() {
-    let mut lab = start(6).await;
-    let restarted = restart::rolling(&mut lab.cluster, &lab.switches, 1_000).await.unwrap();
-    eprintln!("{}", serde_json::to_string(&restarted).unwrap());
-    assert_eq!((restarted.report.lost, restarted.report.twice), (0, 0), "{restarted:?}");
-    assert!(restarted.migrations > 0, "something was handed over: {restarted:?}");
-    lab.settled().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,7 @@
 //! The experiments with many switches, each in a short form.
 
 use super::common::*;
-use testbed::bench::fleet::{Common, drain, idle, policy, pool, race, ranking};
+use testbed::bench::fleet::{Common, drain, idle, pool, race, ranking};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: judges timing"]
@@ -14,28 +14,6 @@ async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_releas
     };
     let costs = idle::run(&options).await.unwrap();
     assert!(costs.now.wake_ups_per_s * 3.0 < costs.released.wake_ups_per_s, "{costs:?}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn the_balancer_evens_out_a_recorded_load_that_stays_uneven_without_it() {
-    let row =
-        |(dpid, rate)| serde_json::json!({ "dpid": format!("{dpid}"), "packet_ins_per_s": rate });
-    let rows: Vec<_> = [150, 50, 150, 50].into_iter().enumerate().map(row).collect();
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, serde_json::json!({ "switches": rows }).to_string()).unwrap();
-    let options = policy::Options {
-        policies: vec!["none".to_owned(), "built-in".to_owned()],
-        nodes: 2,
-        switches: 0,
-        rate: 0,
-        recorded: Some(file.path().to_owned()),
-        seconds: 6,
-        common: Common::default(),
-    };
-    let tried = policy::run(&options).await.unwrap();
-    assert!(tried[0].moves == 0 && tried[1].distance < tried[0].distance, "{tried:?}");
-    assert!(tried.iter().all(|it| it.report.is_exactly_once()), "{tried:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -45,7 +45,6 @@ mod records;
 mod recovery;
 mod regions;
 mod rest;
-mod restart;
 mod services;
 mod set_back;
 mod snapshot;

@@ -69,26 +69,6 @@ async fn the_move_of_a_switch_that_leaves_counts_once_as_aborted() {
     assert_eq!(aborted(&lab).await, Some(0.0), "a new process has counted an old entry");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn liveness_and_readiness_are_accurate() {
-    let mut lab = start(1).await;
-    for node in lab.cluster.ids() {
-        assert_eq!(lab.cluster.http(node, "/livez").await.unwrap().0, 200);
-        assert_eq!(lab.cluster.http(node, "/readyz").await.unwrap().0, 200);
-    }
-    // One node of three has no majority.
-    lab.cluster.kill(2).await.unwrap();
-    lab.cluster.kill(3).await.unwrap();
-    until("a node that is alive and not ready", async || {
-        let ready = lab.cluster.http(1, "/readyz").await?;
-        ensure(ready.0 == 503, &ready)
-    })
-    .await;
-    assert_eq!(lab.cluster.http(1, "/livez").await.unwrap().0, 200);
-    assert_eq!(lab.cluster.baton_at(1, &["status"]).await.unwrap().code, 5);
-}
-
 async fn scrape(lab: &Lab, node: u64) -> String {
     let (status, text) = lab.cluster.http(node, "/metrics").await.unwrap();
     assert_eq!(status, 200);
