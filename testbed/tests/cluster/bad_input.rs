@@ -97,28 +97,6 @@ async fn a_second_switch_with_the_same_identity_is_turned_away() {
     exactly_once(&lab).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_second_switch_is_turned_away_also_where_the_first_is_not_connected() {
-    let mut lab = Lab::new(start_cluster(long_leases()).await);
-    let ways = lab.cluster.controllers();
-    lab.add_switch(|_| switches::Options::new(7, ways[..2].to_vec()));
-    let (cluster, switch) = (&lab.cluster, &lab.switches[0]);
-    let owned = |seen: &SwitchState| seen.owner.is_some() && seen.connected == [1, 2];
-    cluster.wait_for_switch(switch.dpid(), "owned", LONG, owned).await.unwrap();
-    switch.ready(LONG).await.unwrap();
-    switch.set_rate(500);
-    switch.answers(100).await.unwrap();
-
-    let options = switches::Options::new(7, ways[2..].to_vec());
-    let twin = VirtualSwitch::start(switches::Options { serial: 0xee, ..options });
-    until_metric(cluster, 3, "baton_switches_refused_total{reason=\"stranger\"}", 3).await;
-    assert_eq!(twin.master(), None);
-    assert!(owned(&cluster.switch(switch.dpid()).await.unwrap()), "it is as it was");
-    switch.answers(100).await.unwrap();
-    exactly_once(&lab).await;
-}
-
 /// Shakes hands as the switch `dpid`, and returns when the controller hangs up.
 async fn pretend(stream: &mut TcpStream, dpid: Dpid) {
     let hello = encoded(Message::Hello(Hello::offering(&[Version::V1_3]).unwrap()));

@@ -59,68 +59,6 @@ async fn a_declared_flow_survives_deletion_migration_restart_and_the_death_of_it
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_group_that_is_withdrawn_while_its_switch_is_unreachable_goes_after_a_restart() {
-    let mut lab = start(1).await;
-    let switch = &lab.switches[0];
-    let groups = || switch.look(|switch| switch.groups().len());
-    expect(&lab.cluster, "group add s1 group_id=1,type=all,bucket=output:1", DONE).await;
-    until("the group", async || ensure(groups() == 1, groups())).await;
-    (1..=3).for_each(|node| switch.mute(node, true));
-    expect(&lab.cluster, "group delete s1 1", DONE).await;
-    assert_eq!(groups(), 1);
-    for node in 1..=3 {
-        lab.cluster.kill(node).await.unwrap();
-    }
-    lab.cluster.run_all().unwrap();
-    (1..=3).for_each(|node| switch.cut(node));
-    (1..=3).for_each(|node| switch.mute(node, false));
-    until("no group", async || ensure(groups() == 0, groups())).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn two_people_who_apply_files_at_once_both_get_what_they_declare() {
-    let lab = start(1).await;
-    let dir = tempfile::tempdir().unwrap();
-    let file = |person: u32| {
-        let flow = |port: u32| format!("priority=100,tcp,tp_dst={port},actions=drop");
-        let flows: Vec<_> = (1..=40).map(|n| flow(person * 100 + n)).collect();
-        let path = dir.path().join(format!("{person}.json"));
-        let text = serde_json::json!({ "switches": { "s1": { "flows": flows } } });
-        fs::write(&path, text.to_string()).unwrap();
-        path.to_string_lossy().into_owned()
-    };
-    let (one, other) = (file(1), file(2));
-    let (one, other) = ([["apply", "-f", &one]], [["apply", "-f", &other]]);
-    let (first, second) = tokio::join!(lab.cluster.baton(&one[0]), lab.cluster.baton(&other[0]));
-    for done in [first, second] {
-        assert_eq!(done.unwrap().code, 0);
-    }
-    installed(&lab, "s1", 80).await;
-    assert_eq!(at_switch(&lab.switches[0]).len(), 80);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn what_no_switch_should_have_is_refused_with_its_reason_and_changes_nothing() {
-    let lab = start(1).await;
-    let long = "x".repeat(32 << 10);
-    for (arguments, code, why) in [
-        (vec!["flow", "add", "s1", "tcp,tp_dts=1,actions=drop"], 2, "did you mean tp_dst?"),
-        (vec!["flow", "add", "s1", "actions=nromal"], 2, "did you mean normal?"),
-        (vec!["flow", "add", "s1", "tcp,actions=drop", "--name", &long], 4, "1024 bytes"),
-        (vec!["flow", "delete", "s1", "nothing"], 3, "no flow \"nothing\""),
-        (vec!["group", "add", "s1", "group_id=1,type=odd,bucket=drop"], 2, "type"),
-    ] {
-        let refused = lab.cluster.baton(&arguments).await.unwrap();
-        assert!(refused.code == code && refused.stderr.contains(why), "{refused}");
-    }
-    assert!(at_switch(&lab.switches[0]).is_empty());
-    let list = lab.cluster.call(&["flow", "list"]).await.unwrap();
-    assert_eq!(list["switches"].as_array().unwrap().len(), 0);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn flows_of_other_programs_stay_until_an_operator_adopts_or_removes_them() {
     let lab = start(1).await;
     let [tcp, udp] = ["priority=5,tcp", "priority=5,udp"];

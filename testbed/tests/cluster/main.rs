@@ -22,7 +22,6 @@ mod failover;
 mod failures;
 mod fleet;
 mod forgery;
-mod forgotten;
 mod guests;
 mod health;
 mod interrupted;

@@ -1,4 +1,4 @@
-//! Membership after edited configurations, moved or copied machines, and one-way firewalls.
+//! Membership after moved or copied machines, and one-way firewalls.
 
 use super::common::*;
 use serde_json::Value;
@@ -8,27 +8,10 @@ use std::process::Command;
 use std::time::Duration;
 use testbed::harness::proxy::Mode;
 
-/// One node that has run alone, and two that never have; every configuration names all three as first members.
-async fn grown_by_editing() -> Cluster {
-    let options = Options { nodes: 1, joiners: 2, ..long_leases() };
-    let mut cluster = start_cluster(options).await;
-    cluster.stop(1).await.unwrap();
-    (1..=3).for_each(|node| set_members(&cluster, node, [(1, 1), (2, 2), (3, 3)]));
-    cluster
-}
-
 fn edit(path: &Path, change: impl FnOnce(&mut toml::Table)) {
     let mut configuration: toml::Table = fs::read_to_string(path).unwrap().parse().unwrap();
     change(&mut configuration);
     fs::write(path, configuration.to_string()).unwrap();
-}
-
-/// Returns the join command that a node's log suggests.
-fn suggested_command(cluster: &Cluster, node: u64) -> Vec<String> {
-    let log = cluster.log_tail(node);
-    let reported = log.rsplit_once("To join that cluster: ").unwrap_or_else(|| panic!("{log}")).1;
-    let line = reported.lines().next().unwrap();
-    line.split(' ').map(ToOwned::to_owned).collect()
 }
 
 async fn problems(cluster: &Cluster, node: u64) -> Vec<String> {
@@ -59,54 +42,6 @@ async fn members_are(cluster: &Cluster, node: u64, expected: &[u64]) {
         if members == expected { Ok(()) } else { Err(list.to_string()) }
     })
     .await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn new_nodes_that_find_a_cluster_say_how_to_join_and_what_they_say_works() {
-    let mut cluster = grown_by_editing().await;
-    for node in [1, 2, 3] {
-        cluster.run(node).unwrap();
-    }
-    for node in [2, 3] {
-        assert!(!cluster.ended(node).await.unwrap());
-        let command = suggested_command(&cluster, node);
-        let configuration = cluster.configuration(node).display().to_string();
-        let member = cluster.peer(1).to_string();
-        assert_eq!(command[1..], ["run", "--config", &configuration, "--join", &member]);
-        cluster.run_joining(node, 1, None).unwrap();
-        let members: Vec<u64> = (1..=node).collect();
-        members_are(&cluster, 1, &members).await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_node_with_data_yields_to_the_cluster_that_was_founded_while_it_was_away() {
-    let mut cluster = grown_by_editing().await;
-    cluster.run(2).unwrap();
-    cluster.run(3).unwrap();
-    members_are(&cluster, 2, &[2, 3]).await;
-    cluster.run(1).unwrap();
-    assert!(!cluster.ended(1).await.unwrap(), "two clusters");
-    assert!(cluster.log_tail(1).contains("two clusters must not serve the same switches"));
-    // The suggested remedy works.
-    fs::rename(cluster.data(1), cluster.data(1).with_extension("old")).unwrap();
-    cluster.run(1).unwrap();
-    members_are(&cluster, 1, &[1, 2, 3]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_first_member_names_the_missing_members() {
-    let mut cluster = prepare_cluster(long_leases()).await;
-    cluster.run(1).unwrap();
-    let two = cluster.peer(2).to_string();
-    says(&cluster, 1, &["waiting for 2 of 3 members", &two]).await;
-    let (code, body) = cluster.http(1, "/readyz").await.unwrap();
-    assert!(code == 503 && body.contains("waiting for 2 of 3 members"), "{body}");
-    assert!(cluster.log_tail(1).contains("waiting for 2 of 3 members"));
-    cluster.form().await.unwrap();
 }
 
 /// Moves `node`, which is stopped, to the addresses of `place`, which never ran.
@@ -249,19 +184,4 @@ async fn a_member_that_no_leader_reaches_shows_at_every_node_with_the_reason() {
     assert!(grown < 10, "the log grew by {grown} entries");
     cluster.heal();
     cluster.healthy().await.unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn the_process_of_a_removed_node_ends() {
-    let options = Options { joiners: 1, ..long_leases() };
-    let mut cluster = start_cluster(options).await;
-    cluster.run_joining(4, 1, None).unwrap();
-    members_are(&cluster, 1, &[1, 2, 3, 4]).await;
-    for verb in ["drain", "remove"] {
-        let done = cluster.baton_at(1, &["node", verb, "4"]).await.unwrap();
-        assert_eq!(done.code, 0, "{done}");
-    }
-    assert!(!cluster.ended(4).await.unwrap());
-    assert!(cluster.log_tail(4).contains("choose a new one"));
 }

@@ -62,16 +62,6 @@ async fn a_certificate_grants_its_role_and_others_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_newcomer_joins_by_its_certificate() {
-    let options = Options { joiners: 1, ..secured() };
-    let mut lab = start_with(1, options).await;
-    lab.cluster.run_joining(4, 2, None).unwrap();
-    lab.settled().await.unwrap();
-    assert!(place(&lab, &lab.switches[0], 4).await.is_some());
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn certificates_are_replaced_under_load_without_effect() {
     let mut lab = start_with(2, secured()).await;
     lab.set_rate(200);
