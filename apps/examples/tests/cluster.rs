@@ -54,6 +54,7 @@ async fn move_in_every_way(lab: &Lab) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn the_state_counts_each_packet_in_once_across_moves_and_a_kill() {
     for delivery in ["best-effort", "exactly-once"] {
         let mut lab = start(delivery).await;
@@ -72,6 +73,7 @@ async fn the_state_counts_each_packet_in_once_across_moves_and_a_kill() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn a_handler_that_hangs_costs_its_node_the_switch_and_nothing_else() {
     let lab = start_troubled().await;
     lab.set_rate(200);
@@ -90,6 +92,7 @@ async fn a_handler_that_hangs_costs_its_node_the_switch_and_nothing_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn an_application_forwards_as_baton_does_but_for_the_host_that_it_cuts_off() {
     let lab = start_troubled().await;
     let (switch, host) = (&lab.switches[0], |number| MacAddr([2, 9, 0, 0, 0, number]));
@@ -113,27 +116,7 @@ async fn an_application_forwards_as_baton_does_but_for_the_host_that_it_cuts_off
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_flows_of_an_application_that_has_left_the_chain_are_foreign() {
-    let lab = start_troubled().await;
-    let switch = &lab.switches[0];
-    for (port, app) in [(1, "troubled"), (2, "gone")] {
-        let from = Match::any().with(key::IN_PORT, PortNo(port));
-        let cookie = tables::cookie::of_app(app);
-        switch.change_flows(&FlowMod::add().with_priority(5).with_match(from).with_cookie(cookie));
-    }
-    let diff = lab.cluster.call(&["flow", "diff", "s1"]).await.unwrap();
-    assert_eq!(diff["foreign"].as_array().unwrap().len(), 1, "{diff}");
-    let removed = lab.cluster.call(&["flow", "remove", "s1", "--all"]).await.unwrap();
-    assert_eq!(removed["names"].to_string(), r#"["priority=5,in_port=2"]"#);
-    let dump = lab.cluster.call(&["switch", "dump", "s1"]).await.unwrap();
-    let mut rows = dump["rows"].as_array().unwrap().iter();
-    let kept = rows.find(|row| row["name"] == "priority=5,in_port=1").unwrap();
-    assert_eq!([&kept["whose"], &kept["application"]], ["application", "troubled"]);
-    let refusal = lab.cluster.call(&["flow", "remove", "s1", "in_port=1,priority=5"]).await;
-    assert!(refusal.unwrap_err().to_string().contains("belongs to the application troubled"));
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn a_declared_flow_replaces_that_of_an_application_and_stays_in_a_move() {
     let lab = start("at-least-once").await;
     let writer = || {
@@ -159,4 +142,32 @@ async fn a_declared_flow_replaces_that_of_an_application_and_stays_in_a_move() {
     };
     wait_until("the error", LONG, is_reported).await.unwrap();
     assert_eq!(writer(), Some(Owner::Declared));
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn only_the_flows_of_an_application_that_has_left_the_chain_are_foreign() {
+        let lab = start_troubled().await;
+        let switch = &lab.switches[0];
+        for (port, app) in [(1, "troubled"), (2, "gone")] {
+            let from = Match::any().with(key::IN_PORT, PortNo(port));
+            let cookie = tables::cookie::of_app(app);
+            switch.change_flows(
+                &FlowMod::add().with_priority(5).with_match(from).with_cookie(cookie),
+            );
+        }
+        let diff = lab.cluster.call(&["flow", "diff", "s1"]).await.unwrap();
+        assert_eq!(diff["foreign"].as_array().unwrap().len(), 1, "{diff}");
+        let removed = lab.cluster.call(&["flow", "remove", "s1", "--all"]).await.unwrap();
+        assert_eq!(removed["names"].to_string(), r#"["priority=5,in_port=2"]"#);
+        let dump = lab.cluster.call(&["switch", "dump", "s1"]).await.unwrap();
+        let mut rows = dump["rows"].as_array().unwrap().iter();
+        let kept = rows.find(|row| row["name"] == "priority=5,in_port=1").unwrap();
+        assert_eq!([&kept["whose"], &kept["application"]], ["application", "troubled"]);
+        let refusal = lab.cluster.call(&["flow", "remove", "s1", "in_port=1,priority=5"]).await;
+        assert!(refusal.unwrap_err().to_string().contains("belongs to the application troubled"));
+    }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use tokio::process::Command;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn one_survivor_founds_a_cluster_with_all_that_was_declared() {
     let mut lab = start(1).await;
     let (dpid, folder) = (lab.switches[0].dpid(), tempfile::tempdir().unwrap());
@@ -48,51 +49,6 @@ async fn one_survivor_founds_a_cluster_with_all_that_was_declared() {
         assert!(expect(&lab.cluster, "flow list", DONE).await.stdout.contains("priority=77"));
         lab.cluster.kill(1).await.unwrap();
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_snapshot_goes_through_pipes_and_links() {
-    let cluster = start_cluster(Options { nodes: 1, ..long_leases() }).await;
-    let folder = tempfile::tempdir().unwrap();
-    for (script, is_done) in [
-        ("$0 snapshot save - | $0 snapshot verify -", true),
-        ("$0 snapshot save /dev/stdout > file && $0 snapshot verify file", true),
-        ("mkfifo pipe; $0 snapshot save pipe & $0 snapshot verify pipe && test -p pipe", true),
-        (": > real; ln -s real link; $0 snapshot save link && $0 snapshot verify real", true),
-        ("$0 snapshot save - > /dev/full", false),
-    ] {
-        let mut shell = Command::new("sh");
-        shell.args(["-c", script]).arg(beside_this_executable("baton").unwrap());
-        let ran = shell.current_dir(&folder).env("BATON_ADMIN", cluster.admin()).output().await;
-        assert_eq!(ran.as_ref().unwrap().status.success(), is_done, "{script}: {ran:?}");
-    }
-    assert_eq!(names(folder.path()), ["file", "link", "pipe", "real"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_node_keeps_its_newest_snapshots_and_says_when_it_cannot() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path().join("backups");
-    fs::write(&dir, "a file is in the way").unwrap();
-    let backup = format!("[backup]\ndir = '{}'\ninterval_ms = 1000\nkeep = 2\n", text(&dir));
-    let mut cluster = start_cluster(Options { nodes: 1, ..configured(&backup) }).await;
-    until_status(&cluster, "an alarm", |it| it["alarms"][0]["kind"] == "backup-fails").await;
-
-    fs::remove_file(&dir).unwrap();
-    fs::create_dir_all(&dir).unwrap();
-    let others = ["baton-node1-by-hand.snapshot", "baton-node10-20000101T000000.000Z.snapshot"];
-    others.iter().for_each(|name| fs::write(dir.join(name), "").unwrap());
-    let own = || {
-        let is_own = |name: &String| name.ends_with(".snapshot") && !others.contains(&&**name);
-        names(&dir).into_iter().filter(is_own).collect::<Vec<_>>()
-    };
-    let first = until("a snapshot", async || own().first().cloned().ok_or(String::new())).await;
-    until("its removal", async || ensure(own().len() == 2 && !own().contains(&first), own())).await;
-    expect(&cluster, "wait --for healthy", DONE).await;
-    cluster.kill(1).await.unwrap();
-    assert!(others.iter().all(|name| dir.join(name).exists()));
-    let newest = dir.join(own().pop().unwrap());
-    expect(&cluster, &format!("snapshot verify {}", text(&newest)), DONE).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -148,4 +104,56 @@ fn names(dir: &Path) -> Vec<String> {
     let mut names: Vec<String> = names.map(|name| text(&name)).collect();
     names.sort();
     names
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn a_snapshot_goes_through_pipes_and_links() {
+        let cluster = start_cluster(Options { nodes: 1, ..long_leases() }).await;
+        let folder = tempfile::tempdir().unwrap();
+        for (script, is_done) in [
+            ("$0 snapshot save - | $0 snapshot verify -", true),
+            ("$0 snapshot save /dev/stdout > file && $0 snapshot verify file", true),
+            ("mkfifo pipe; $0 snapshot save pipe & $0 snapshot verify pipe && test -p pipe", true),
+            (": > real; ln -s real link; $0 snapshot save link && $0 snapshot verify real", true),
+            ("$0 snapshot save - > /dev/full", false),
+        ] {
+            let mut shell = Command::new("sh");
+            shell.args(["-c", script]).arg(beside_this_executable("baton").unwrap());
+            let ran = shell.current_dir(&folder).env("BATON_ADMIN", cluster.admin()).output().await;
+            assert_eq!(ran.as_ref().unwrap().status.success(), is_done, "{script}: {ran:?}");
+        }
+        assert_eq!(names(folder.path()), ["file", "link", "pipe", "real"]);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn a_node_keeps_its_newest_snapshots_and_says_when_it_cannot() {
+        let folder = tempfile::tempdir().unwrap();
+        let dir = folder.path().join("backups");
+        fs::write(&dir, "a file is in the way").unwrap();
+        let backup = format!("[backup]\ndir = '{}'\ninterval_ms = 1000\nkeep = 2\n", text(&dir));
+        let mut cluster = start_cluster(Options { nodes: 1, ..configured(&backup) }).await;
+        until_status(&cluster, "an alarm", |it| it["alarms"][0]["kind"] == "backup-fails").await;
+
+        fs::remove_file(&dir).unwrap();
+        fs::create_dir_all(&dir).unwrap();
+        let others = ["baton-node1-by-hand.snapshot", "baton-node10-20000101T000000.000Z.snapshot"];
+        others.iter().for_each(|name| fs::write(dir.join(name), "").unwrap());
+        let own = || {
+            let is_own = |name: &String| name.ends_with(".snapshot") && !others.contains(&&**name);
+            names(&dir).into_iter().filter(is_own).collect::<Vec<_>>()
+        };
+        let first = until("a snapshot", async || own().first().cloned().ok_or(String::new())).await;
+        until("its removal", async || ensure(own().len() == 2 && !own().contains(&first), own()))
+            .await;
+        expect(&cluster, "wait --for healthy", DONE).await;
+        cluster.kill(1).await.unwrap();
+        assert!(others.iter().all(|name| dir.join(name).exists()));
+        let newest = dir.join(own().pop().unwrap());
+        expect(&cluster, &format!("snapshot verify {}", text(&newest)), DONE).await;
+    }
 }

@@ -62,69 +62,79 @@ async fn until_waiting(lab: &Lab) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backlog_shows_everywhere_until_the_balancer_spreads_it() {
-    let lab = loaded(&[(1, 40); 4]).await;
-    until_waiting(&lab).await;
-    until_json(&lab.cluster, "top -n 1 --every 1ms", "the demand and the backlog", |top| {
-        let demand = top["nodes"][0]["demand"].as_f64().unwrap_or_default();
-        (1.4..1.8).contains(&demand)
-            && top["nodes_needed"] == 3
-            && top["nodes"][1]["demand"] == 0.0
-            && items(&top["switches"])
-                .all(|switch| is_positive(&switch["backlog"]) && is_positive(&switch["wait_ms"]))
-    })
-    .await;
-    until_metric(&lab.cluster, 1, "baton_load_backlog", 50).await;
-    until_metric(&lab.cluster, 2, "baton_nodes_needed", 3).await;
-
-    lab.cluster.call(&["balance", "on"]).await.unwrap();
-    until_status(&lab.cluster, "several nodes that keep up", |status| {
-        let demands = || items(&status["demands"]);
-        demands().count() > 1 && demands().all(|node| node["backlog"].as_u64() < Some(10))
-    })
-    .await;
-    once_and_in_order(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_overloaded_node_is_drained_to_the_node_with_the_least_load() {
-    // By the numbers of switches, node 2 would get both.
-    let lab = loaded(&[(1, 60), (1, 60), (2, 250), (3, 1), (3, 1), (3, 1)]).await;
-    until_waiting(&lab).await;
-    expect(&lab.cluster, "node drain 1", DONE).await;
-    lab.set_rate(0);
-    for switch in &lab.switches[..2] {
-        assert_eq!(lab.owner(switch).await.unwrap(), 3);
-    }
-    exactly_once(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn plans_know_the_round_trip_from_a_switch_to_each_node() {
-    let text = "topology: linear,1\ndelays: [{from: s1, to: node 2, delay: 40ms}]";
-    let network = baton_lab::topology::Network::of_experiment(text, ".".as_ref(), None).unwrap();
-    let mut lab = Lab::new(start_cluster(long_leases()).await);
-    let proxies =
-        Distances::new(&network).proxy_switches(&lab.cluster.controllers()).await.unwrap();
-    let controllers = proxies[0].iter().map(Proxy::address).collect();
-    lab.add_switch(|options| switches::Options { controllers, ..options });
-    let file = lab.cluster.data(1).with_file_name("moment").display().to_string();
-    until("node 2 to be the furthest", async || {
-        lab.cluster.call(&["balance", "plan", "--over", "10ms", "--record", &file]).await?;
-        let input: serde_json::Value =
-            serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
-        let switch = input["switches"].as_object().and_then(|all| all.values().next());
-        let [one, two, three] =
-            ["1", "2", "3"].map(|node| switch?["round_trips_ms"][node].as_u64());
-        ensure(two >= Some(80) && one.max(three) < two, &input)
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn a_node_turns_the_balancer_on_if_its_configuration_says_so() {
     let mut cluster = prepare_cluster(Options { nodes: 1, ..long_leases() }).await;
     super::pool::edit(&cluster, 1, |text| text.replace("[cluster]", "[cluster]\nbalance = true"));
     cluster.form().await.unwrap();
     until_status(&cluster, "the balancer", |status| status["balancer"]["moves"] == 15).await;
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn a_backlog_shows_everywhere_until_the_balancer_spreads_it() {
+        let lab = loaded(&[(1, 40); 4]).await;
+        until_waiting(&lab).await;
+        until_json(&lab.cluster, "top -n 1 --every 1ms", "the demand and the backlog", |top| {
+            let demand = top["nodes"][0]["demand"].as_f64().unwrap_or_default();
+            (1.4..1.8).contains(&demand)
+                && top["nodes_needed"] == 3
+                && top["nodes"][1]["demand"] == 0.0
+                && items(&top["switches"]).all(|switch| {
+                    is_positive(&switch["backlog"]) && is_positive(&switch["wait_ms"])
+                })
+        })
+        .await;
+        until_metric(&lab.cluster, 1, "baton_load_backlog", 50).await;
+        until_metric(&lab.cluster, 2, "baton_nodes_needed", 3).await;
+
+        lab.cluster.call(&["balance", "on"]).await.unwrap();
+        until_status(&lab.cluster, "several nodes that keep up", |status| {
+            let demands = || items(&status["demands"]);
+            demands().count() > 1 && demands().all(|node| node["backlog"].as_u64() < Some(10))
+        })
+        .await;
+        once_and_in_order(&lab).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn an_overloaded_node_is_drained_to_the_node_with_the_least_load() {
+        // By the numbers of switches, node 2 would get both.
+        let lab = loaded(&[(1, 60), (1, 60), (2, 250), (3, 1), (3, 1), (3, 1)]).await;
+        until_waiting(&lab).await;
+        expect(&lab.cluster, "node drain 1", DONE).await;
+        lab.set_rate(0);
+        for switch in &lab.switches[..2] {
+            assert_eq!(lab.owner(switch).await.unwrap(), 3);
+        }
+        exactly_once(&lab).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn plans_know_the_round_trip_from_a_switch_to_each_node() {
+        let text = "topology: linear,1\ndelays: [{from: s1, to: node 2, delay: 40ms}]";
+        let network =
+            baton_lab::topology::Network::of_experiment(text, ".".as_ref(), None).unwrap();
+        let mut lab = Lab::new(start_cluster(long_leases()).await);
+        let proxies =
+            Distances::new(&network).proxy_switches(&lab.cluster.controllers()).await.unwrap();
+        let controllers = proxies[0].iter().map(Proxy::address).collect();
+        lab.add_switch(|options| switches::Options { controllers, ..options });
+        let file = lab.cluster.data(1).with_file_name("moment").display().to_string();
+        until("node 2 to be the furthest", async || {
+            lab.cluster.call(&["balance", "plan", "--over", "10ms", "--record", &file]).await?;
+            let input: serde_json::Value =
+                serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+            let switch = input["switches"].as_object().and_then(|all| all.values().next());
+            let [one, two, three] =
+                ["1", "2", "3"].map(|node| switch?["round_trips_ms"][node].as_u64());
+            ensure(two >= Some(80) && one.max(three) < two, &input)
+        })
+        .await;
+    }
 }

@@ -29,15 +29,6 @@ async fn randomised_faults_break_no_promise() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn leaders_die_while_nodes_come_and_go() {
-    let plan = leader::Plan { nodes: 3, kills: 2, seed: 31, baton: None };
-    let outcome = leader::run(&plan, |line| println!("{line}")).await.unwrap();
-    assert!(outcome.is_good(), "{outcome:#?}");
-    assert_eq!((outcome.membership.joined, outcome.membership.left), (1, 1));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn no_routine_step_loses_a_change_lifts_a_rule_or_leaves_two_clusters() {
     let outcome = operate(&Procedure::ROUTINE).await;
     assert!(outcome.is_good(), "{outcome:#?}");
@@ -45,21 +36,34 @@ async fn no_routine_step_loses_a_change_lifts_a_rule_or_leaves_two_clusters() {
     assert!(outcome.only_in_files > 0 && outcome.denied_frames > 0, "{outcome:#?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: three more clusters"]
-async fn each_check_of_the_routine_steps_finds_its_mistake() {
-    for (mistake, check) in [
-        (Procedure::DeleteKept, "changes: "),
-        (Procedure::LiftRules, "rules: "),
-        (Procedure::SecondCluster, "clusters: "),
-    ] {
-        let outcome = operate(&[mistake]).await;
-        assert!(outcome.wrong.concat().contains(check), "{outcome:#?}");
-        std::fs::remove_dir_all(outcome.kept.unwrap()).unwrap();
-    }
-}
-
 async fn operate(kinds: &[Procedure]) -> operators::Outcome {
     let plan = operators::Plan { steps: kinds.len(), seed: 1, kinds: kinds.to_vec(), baton: None };
     operators::run(&plan, drop).await.unwrap()
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn leaders_die_while_nodes_come_and_go() {
+        let plan = leader::Plan { nodes: 3, kills: 2, seed: 31, baton: None };
+        let outcome = leader::run(&plan, |line| println!("{line}")).await.unwrap();
+        assert!(outcome.is_good(), "{outcome:#?}");
+        assert_eq!((outcome.membership.joined, outcome.membership.left), (1, 1));
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: three more clusters"]
+    async fn each_check_of_the_routine_steps_finds_its_mistake() {
+        for (mistake, check) in [
+            (Procedure::DeleteKept, "changes: "),
+            (Procedure::LiftRules, "rules: "),
+            (Procedure::SecondCluster, "clusters: "),
+        ] {
+            let outcome = operate(&[mistake]).await;
+            assert!(outcome.wrong.concat().contains(check), "{outcome:#?}");
+            std::fs::remove_dir_all(outcome.kept.unwrap()).unwrap();
+        }
+    }
 }

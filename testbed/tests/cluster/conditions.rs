@@ -47,6 +47,7 @@ async fn disks_are_replaced_as_fast_as_healthy_allows_and_two_lost_ones_have_a_w
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn a_used_name_a_node_without_switches_and_another_master_are_conditions() {
     let mut cluster = prepare_cluster(Options { nodes: 2, joiners: 1, ..long_leases() }).await;
     (1..=3).for_each(|machine| configure_by_name(&cluster, machine, 1));

@@ -22,6 +22,7 @@ async fn kill_the_owner(lab: &mut Lab) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
     let mut lab = start_with(1, Options::default()).await;
     expect(&lab.cluster, "switch set s1 --delivery Exactly-Once", DONE).await;
@@ -33,6 +34,7 @@ async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn an_owner_that_returns_in_a_new_session_replays_what_its_standbys_hold() {
     // Long leases keep the owner from being replaced when the log goes on.
     let lab = start_with(1, Options { proxied: true, ..long_leases() }).await;
@@ -91,38 +93,44 @@ async fn copies_without_a_position_are_answered_once_the_ports_are_probed() {
     assert!(report.lost == 0 && report.answered >= 50, "{report:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_switch_without_bundles_gets_at_least_once_and_says_why() {
-    let mut lab = start_with(1, Options::default()).await;
-    lab.switches[0].set_quirks(Quirks { has_no_bundles: true, ..Quirks::default() });
-    expect(&lab.cluster, "cluster set --delivery exactly-once", DONE).await;
-    let shown = until_in_force(&lab, "at-least-once").await;
-    assert!(shown["delivery"]["why"].as_str().unwrap().contains("bundle"), "{shown}");
-    kill_the_owner(&mut lab).await;
-    let report = lab.report(LONG).await;
-    assert!(report.lost == 0 && report.twice <= 32, "{report:?}");
-}
+mod long {
+    use super::*;
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_drain_takes_the_cluster_s_protocol() {
-    let lab = start(1).await;
-    lab.set_rate(RATE);
-    expect(&lab.cluster, "cluster set --protocol naive", 2).await;
-    expect(&lab.cluster, "switch set s9 --delivery exactly-once", 3).await;
-    expect(&lab.cluster, "cluster set --protocol erc-precopy --delivery exactly-once", DONE).await;
-    expect(&lab.cluster, "cluster set --protocol erc --dry-run", DONE).await;
-    let owner = until_in_force(&lab, "exactly-once").await["switch"]["owner"].clone();
-    expect(&lab.cluster, &format!("node drain {owner}"), DONE).await;
-    let listed = expect(&lab.cluster, "migration list", DONE).await.json;
-    assert_eq!(listed["migrations"][0]["protocol"], "erc-precopy", "{listed}");
-    expect(&lab.cluster, "cluster set --delivery best-effort", DONE).await;
-    until("the cursor to go", async || {
-        let cursors =
-            |it: &vswitch::Switch| it.flows().iter().filter(|it| it.cookie >> 48 == 0xba03).count();
-        ensure(lab.switches[0].look(cursors) == 0, "it is there")
-    })
-    .await;
-    once_and_in_order(&lab).await;
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_switch_without_bundles_gets_at_least_once_and_says_why() {
+        let mut lab = start_with(1, Options::default()).await;
+        lab.switches[0].set_quirks(Quirks { has_no_bundles: true, ..Quirks::default() });
+        expect(&lab.cluster, "cluster set --delivery exactly-once", DONE).await;
+        let shown = until_in_force(&lab, "at-least-once").await;
+        assert!(shown["delivery"]["why"].as_str().unwrap().contains("bundle"), "{shown}");
+        kill_the_owner(&mut lab).await;
+        let report = lab.report(LONG).await;
+        assert!(report.lost == 0 && report.twice <= 32, "{report:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_drain_takes_the_cluster_s_protocol() {
+        let lab = start(1).await;
+        lab.set_rate(RATE);
+        expect(&lab.cluster, "cluster set --protocol naive", 2).await;
+        expect(&lab.cluster, "switch set s9 --delivery exactly-once", 3).await;
+        expect(&lab.cluster, "cluster set --protocol erc-precopy --delivery exactly-once", DONE)
+            .await;
+        expect(&lab.cluster, "cluster set --protocol erc --dry-run", DONE).await;
+        let owner = until_in_force(&lab, "exactly-once").await["switch"]["owner"].clone();
+        expect(&lab.cluster, &format!("node drain {owner}"), DONE).await;
+        let listed = expect(&lab.cluster, "migration list", DONE).await.json;
+        assert_eq!(listed["migrations"][0]["protocol"], "erc-precopy", "{listed}");
+        expect(&lab.cluster, "cluster set --delivery best-effort", DONE).await;
+        until("the cursor to go", async || {
+            let cursors = |it: &vswitch::Switch| {
+                it.flows().iter().filter(|it| it.cookie >> 48 == 0xba03).count()
+            };
+            ensure(lab.switches[0].look(cursors) == 0, "it is there")
+        })
+        .await;
+        once_and_in_order(&lab).await;
+    }
 }

@@ -48,6 +48,7 @@ fn lease_ms(status: &Value) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn distant_nodes_with_slow_disks_become_healthy_and_show_why_their_timing_is_long() {
     let cluster = found("", 120, 120).await;
     let is_adapted = |status: &Value| is_healthy(status) && lease_ms(status) > 320;
@@ -61,72 +62,77 @@ async fn distant_nodes_with_slow_disks_become_healthy_and_show_why_their_timing_
     expect(&cluster, "node cordon 2", DONE).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn with_pre_copy_packet_ins_wait_for_no_commit_and_for_no_state() {
-    let baton = Some(beside_this_executable("troubled").unwrap());
-    let cluster = found_with(Options { baton, ..Options::default() }, 40, 100).await;
-    until_slow(&cluster, "health", is_healthy).await;
-    let mut lab = Lab::new(cluster);
-    lab.add_switch(|switch| switch);
-    lab.settled().await.unwrap();
-    expect(&lab.cluster, "app set troubled blocks 50", DONE).await;
-    until_json(&lab.cluster, "app state troubled s1", "10 MB", |it| it["keys"] == 50).await;
-    lab.set_rate(200);
-    let mut medians = Vec::new();
-    for protocol in ["erc", "erc-precopy"] {
-        let mut windows = Vec::new();
-        for _ in 0..5 {
-            let line = format!("migrate s1 --auto=1 --protocol {protocol}");
-            let moved = expect(&lab.cluster, &line, DONE).await.json;
-            windows.push(moved["phases"]["window_us"].as_u64().unwrap());
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn with_pre_copy_packet_ins_wait_for_no_commit_and_for_no_state() {
+        let baton = Some(beside_this_executable("troubled").unwrap());
+        let cluster = found_with(Options { baton, ..Options::default() }, 40, 100).await;
+        until_slow(&cluster, "health", is_healthy).await;
+        let mut lab = Lab::new(cluster);
+        lab.add_switch(|switch| switch);
+        lab.settled().await.unwrap();
+        expect(&lab.cluster, "app set troubled blocks 50", DONE).await;
+        until_json(&lab.cluster, "app state troubled s1", "10 MB", |it| it["keys"] == 50).await;
+        lab.set_rate(200);
+        let mut medians = Vec::new();
+        for protocol in ["erc", "erc-precopy"] {
+            let mut windows = Vec::new();
+            for _ in 0..5 {
+                let line = format!("migrate s1 --auto=1 --protocol {protocol}");
+                let moved = expect(&lab.cluster, &line, DONE).await.json;
+                windows.push(moved["phases"]["window_us"].as_u64().unwrap());
+            }
+            windows.sort_unstable();
+            println!("{protocol}: windows of {windows:?} us");
+            medians.push(windows[2]);
         }
-        windows.sort_unstable();
-        println!("{protocol}: windows of {windows:?} us");
-        medians.push(windows[2]);
+        assert!(2 * medians[1] < medians[0], "{medians:?}");
+        once_and_in_order(&lab).await;
     }
-    assert!(2 * medians[1] < medians[0], "{medians:?}");
-    once_and_in_order(&lab).await;
-}
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn the_longest_round_trips_and_syncs_allow_a_migration_and_an_election() {
-    let cluster = found("", 300, 500).await;
-    until_slow(&cluster, "health", is_healthy).await;
-    let mut lab = Lab::new(cluster);
-    lab.add_switch(|switch| switch);
-    lab.settled().await.unwrap();
-    lab.set_rate(50);
-    let (switch, cluster) = (&lab.switches[0], &lab.cluster);
-    let leader = until_slow(cluster, "health", is_healthy).await["leader"].as_u64().unwrap();
-    let owner = lab.owner(switch).await.unwrap();
-    let target = if owner == leader { lab.another(leader) } else { leader };
-    expect(cluster, &format!("migrate {} --to {target}", switch.dpid()), DONE).await;
-    exactly_once(&lab).await;
-    lab.cluster.kill(leader).await.unwrap();
-    let has_failed_over = |status: &Value| {
-        let is_down = items(&status["nodes"]).any(|it| it["id"] == leader && it["state"] == "down");
-        is_down && status["verdict"] == "degraded"
-    };
-    until_slow(&lab.cluster, "another leader", has_failed_over).await;
-    master_but(&lab.switches[0], leader).await;
-}
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn the_longest_round_trips_and_syncs_allow_a_migration_and_an_election() {
+        let cluster = found("", 300, 500).await;
+        until_slow(&cluster, "health", is_healthy).await;
+        let mut lab = Lab::new(cluster);
+        lab.add_switch(|switch| switch);
+        lab.settled().await.unwrap();
+        lab.set_rate(50);
+        let (switch, cluster) = (&lab.switches[0], &lab.cluster);
+        let leader = until_slow(cluster, "health", is_healthy).await["leader"].as_u64().unwrap();
+        let owner = lab.owner(switch).await.unwrap();
+        let target = if owner == leader { lab.another(leader) } else { leader };
+        expect(cluster, &format!("migrate {} --to {target}", switch.dpid()), DONE).await;
+        exactly_once(&lab).await;
+        lab.cluster.kill(leader).await.unwrap();
+        let has_failed_over = |status: &Value| {
+            let is_down =
+                items(&status["nodes"]).any(|it| it["id"] == leader && it["state"] == "down");
+            is_down && status["verdict"] == "degraded"
+        };
+        until_slow(&lab.cluster, "another leader", has_failed_over).await;
+        master_but(&lab.switches[0], leader).await;
+    }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn faults_while_the_timing_changes_break_no_promise() {
-    let plan = Plan {
-        nodes: 3,
-        faults: 3,
-        lasts: Duration::ZERO,
-        seed: 1,
-        kinds: vec![Kind::Distance, Kind::SlowDisk, Kind::Isolate],
-        at_once: 3,
-        switches: 2,
-        rate: 50,
-        baton: None,
-    };
-    let outcome = chaos::run(&plan, |line| println!("{line}")).await.unwrap();
-    assert!(outcome.is_good() && outcome.faults.len() == plan.kinds.len(), "{outcome:#?}");
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn faults_while_the_timing_changes_break_no_promise() {
+        let plan = Plan {
+            nodes: 3,
+            faults: 3,
+            lasts: Duration::ZERO,
+            seed: 1,
+            kinds: vec![Kind::Distance, Kind::SlowDisk, Kind::Isolate],
+            at_once: 3,
+            switches: 2,
+            rate: 50,
+            baton: None,
+        };
+        let outcome = chaos::run(&plan, |line| println!("{line}")).await.unwrap();
+        assert!(outcome.is_good() && outcome.faults.len() == plan.kinds.len(), "{outcome:#?}");
+    }
 }

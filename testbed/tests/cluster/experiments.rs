@@ -42,104 +42,6 @@ fn number(row: &BTreeMap<String, String>, column: &str) -> f64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn protocols_meet_the_same_load_and_take_at_least_their_hops() {
-    let home = tempfile::tempdir().unwrap();
-    let gml = r#"graph [ node [ id 0 label "=1+1" ] node [ id 1 label "=1+1" ] edge [ source 0 target 1 ] ]"#;
-    fs::write(home.path().join("two.gml"), gml).unwrap();
-    let file = format!(
-        "\u{feff}topology: two.gml\r\ndelays: [{{delay: 5ms}}]\r\nload: {{kind: Poisson, rate: 200}}\r\nduration: 2s\r\n\
-         compare: {{protocol: [erc, erc-m2s-e2m]}}\r\n{LEASES}"
-    );
-    let (cases, _) = end(begin(home.path(), &file), DONE).await;
-    assert!(
-        cases[0]["packet_ins"].as_u64() > Some(300)
-            && cases[0]["packet_ins"] == cases[1]["packet_ins"],
-        "{cases}"
-    );
-    for case in cases.as_array().unwrap() {
-        assert!(
-            case["lost"] == 0 && case["repeated"] == 0 && is_positive(&case["migrations"]),
-            "{case}"
-        );
-    }
-    for row in rows(home.path(), "migrations.csv") {
-        assert_eq!((&row["protocol"], &*row["label"]), (&row["case"], "'=1+1"));
-        // The leader may be the source, whose commit then hides behind the barrier.
-        assert!(
-            number(&row, "total_us") >= 35_000.0 && number(&row, "predicted_us") >= 35_000.0,
-            "{row:?}"
-        );
-    }
-    let timeline = rows(home.path(), "timeline.csv");
-    let answered = timeline.iter().filter(|row| !row["response_p50_ms"].is_empty());
-    assert!(answered.map(|row| number(row, "response_p50_ms")).fold(f64::MAX, f64::min) >= 10.0);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_wrong_file_starts_nothing_and_leaves_nothing() {
-    let home = tempfile::tempdir().unwrap();
-    let (_, said) =
-        end(begin(home.path(), "topology: abilene\nnodes: [Denver, Boston]"), USAGE).await;
-    assert!(said.contains("\"Boston\"") && said.contains("nothing was started"), "{said}");
-    assert_eq!(fs::read_dir(home.path()).unwrap().count(), 1);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn an_interrupted_experiment_keeps_its_finished_runs() {
-    let home = tempfile::tempdir().unwrap();
-    let child = begin(
-        home.path(),
-        &format!("topology: linear,1\nduration: 1s\nrepetitions: 100\n{LEASES}"),
-    );
-    until("the second run", async || {
-        ensure(home.path().join("e-results/logs/run2").exists(), "none")
-    })
-    .await;
-    Process::new(child.id().unwrap()).unwrap().signal(Signal::INT).unwrap();
-    let (cases, said) = end(child, PARTLY).await;
-    assert!(
-        is_positive(&cases[0]["migrations"]) && said.contains("of 100 runs are complete"),
-        "{said}"
-    );
-    assert_eq!(rows(home.path(), "runs.csv")[0]["complete"], "true");
-    assert!(
-        fs::read_to_string(home.path().join("e-results/report.html")).unwrap().contains("<svg")
-    );
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_program_relieves_an_overloaded_node_and_a_freeze_loses_packet_ins() {
-    let home = tempfile::tempdir().unwrap();
-    fs::write(home.path().join("load.csv"), "Time;s1\r\n0;0\r\n1,5;100\r\n").unwrap();
-    let file = format!(
-        "topology: linear,1\ndelivery: best-effort\nnodes: [{{capacity: 50}}, {{}}, {{}}]\nload: {{kind: trace, file: load.csv}}\nduration: 6s\n\
-         faults: [{{at: 5s, freeze: 2}}]\ncompare: {{policy: [baton migrate s1 --to 1, baton migrate s1 --to 2]}}\n{LEASES}"
-    );
-    let (cases, _) = end(begin(home.path(), &file), DONE).await;
-    let (slow, frozen) = (&cases[0], &cases[1]);
-    // At twice its capacity, the last packet-in of 4.5 s waits as long again.
-    assert!(slow["response_p99_ms"].as_f64() > Some(2_000.0) && slow["lost"] == 0, "{slow}");
-    assert!(
-        frozen["response_p99_ms"].as_f64() < Some(2_000.0) && frozen["lost"].as_u64() > Some(50),
-        "{frozen}"
-    );
-    assert!(rows(home.path(), "faults.csv").iter().all(|row| row["event"] == "node 2 is frozen"));
-    let (_, said) = end(
-        begin(home.path(), "topology: linear,1\ncompare: {policy: 'sh -c \"echo oops; exit 3\"'}"),
-        FAILED,
-    )
-    .await;
-    assert!(
-        said.contains("exit status: 3")
-            && said.contains("\n  oops")
-            && said.contains("e-results-2"),
-        "{said}"
-    );
-}
-
-#[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn the_tutorial_leads_to_a_figure() {
     let (page, home) = (include_str!("../../../docs/experiments.md"), tempfile::tempdir().unwrap());
@@ -152,48 +54,7 @@ async fn the_tutorial_leads_to_a_figure() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn the_pool_follows_the_load_and_loses_nothing() {
-    let home = tempfile::tempdir().unwrap();
-    let rates = (1..=8).map(|switch| format!("0,s{switch},25\n7,s{switch},2\n"));
-    fs::write(
-        home.path().join("load.csv"),
-        format!("time,switch,rate\n{}", rates.collect::<String>()),
-    )
-    .unwrap();
-    let file = format!(
-        "topology: linear,8\nnodes: 4\nmin_nodes: 3\ncapacity: 60\nload: {{kind: trace, file: load.csv}}\nduration: 16s\n\
-         compare: {{policy: built-in}}\n{LEASES}"
-    );
-    let (cases, _) = end(begin(home.path(), &file), DONE).await;
-    assert!(cases[0]["lost"] == 0 && cases[0]["repeated"] == 0, "{cases}");
-    let events: Vec<_> =
-        rows(home.path(), "faults.csv").iter().map(|row| row["event"].clone()).collect();
-    assert_eq!(events, ["node 4 is started", "node 4 is stopped"]);
-    let timeline = rows(home.path(), "timeline.csv");
-    assert!(timeline.iter().any(|row| row["node"] == "4" && number(row, "packet_ins_per_s") > 0.0));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_function_finds_the_first_owners_and_gets_its_move_and_its_node() {
-    let home = tempfile::tempdir().unwrap();
-    let policy = "import time\ntime.sleep(2)\ndef policy(cluster):\n    \
-        return {it: 1 for it in cluster.switches if it.owner == 3 and it.load > 0}, 4";
-    fs::write(home.path().join("mine.py"), policy).unwrap();
-    let file = format!(
-        "topology: linear,3\nnodes: 4\nmin_nodes: 3\nfirst_owners: [2, 3, 2]\nduration: 5s\npolicy_every: 500ms\n\
-         compare: {{policy: mine.py, protocol: elasticon}}\n{LEASES}"
-    );
-    end(begin(home.path(), &file), DONE).await;
-    let column =
-        |file, name| Vec::from_iter(rows(home.path(), file).iter().map(|row| row[name].clone()));
-    assert_eq!(column("owners.csv", "owner"), ["2", "3", "2", "1"]);
-    assert_eq!(column("migrations.csv", "protocol"), ["elasticon"]);
-    assert_eq!(column("faults.csv", "event"), ["node 4 is started"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn switches_with_hosts_move_over_tls_and_narrow_links() {
     let home = tempfile::tempdir().unwrap();
     let file = format!(
@@ -202,4 +63,161 @@ async fn switches_with_hosts_move_over_tls_and_narrow_links() {
     );
     let (cases, _) = end(begin(home.path(), &file), DONE).await;
     assert!(cases[0]["lost"] == 0 && is_positive(&cases[0]["migrations"]), "{cases}");
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn protocols_meet_the_same_load_and_take_at_least_their_hops() {
+        let home = tempfile::tempdir().unwrap();
+        let gml = r#"graph [ node [ id 0 label "=1+1" ] node [ id 1 label "=1+1" ] edge [ source 0 target 1 ] ]"#;
+        fs::write(home.path().join("two.gml"), gml).unwrap();
+        let file = format!(
+            "\u{feff}topology: two.gml\r\ndelays: [{{delay: 5ms}}]\r\nload: {{kind: Poisson, rate: 200}}\r\nduration: 2s\r\n\
+             compare: {{protocol: [erc, erc-m2s-e2m]}}\r\n{LEASES}"
+        );
+        let (cases, _) = end(begin(home.path(), &file), DONE).await;
+        assert!(
+            cases[0]["packet_ins"].as_u64() > Some(300)
+                && cases[0]["packet_ins"] == cases[1]["packet_ins"],
+            "{cases}"
+        );
+        for case in cases.as_array().unwrap() {
+            assert!(
+                case["lost"] == 0 && case["repeated"] == 0 && is_positive(&case["migrations"]),
+                "{case}"
+            );
+        }
+        for row in rows(home.path(), "migrations.csv") {
+            assert_eq!((&row["protocol"], &*row["label"]), (&row["case"], "'=1+1"));
+            // The leader may be the source, whose commit then hides behind the barrier.
+            assert!(
+                number(&row, "total_us") >= 35_000.0 && number(&row, "predicted_us") >= 35_000.0,
+                "{row:?}"
+            );
+        }
+        let timeline = rows(home.path(), "timeline.csv");
+        let answered = timeline.iter().filter(|row| !row["response_p50_ms"].is_empty());
+        assert!(
+            answered.map(|row| number(row, "response_p50_ms")).fold(f64::MAX, f64::min) >= 10.0
+        );
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: runs the real program"]
+    async fn a_wrong_file_starts_nothing_and_leaves_nothing() {
+        let home = tempfile::tempdir().unwrap();
+        let (_, said) =
+            end(begin(home.path(), "topology: abilene\nnodes: [Denver, Boston]"), USAGE).await;
+        assert!(said.contains("\"Boston\"") && said.contains("nothing was started"), "{said}");
+        assert_eq!(fs::read_dir(home.path()).unwrap().count(), 1);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn an_interrupted_experiment_keeps_its_finished_runs() {
+        let home = tempfile::tempdir().unwrap();
+        let child = begin(
+            home.path(),
+            &format!("topology: linear,1\nduration: 1s\nrepetitions: 100\n{LEASES}"),
+        );
+        until("the second run", async || {
+            ensure(home.path().join("e-results/logs/run2").exists(), "none")
+        })
+        .await;
+        Process::new(child.id().unwrap()).unwrap().signal(Signal::INT).unwrap();
+        let (cases, said) = end(child, PARTLY).await;
+        assert!(
+            is_positive(&cases[0]["migrations"]) && said.contains("of 100 runs are complete"),
+            "{said}"
+        );
+        assert_eq!(rows(home.path(), "runs.csv")[0]["complete"], "true");
+        assert!(
+            fs::read_to_string(home.path().join("e-results/report.html")).unwrap().contains("<svg")
+        );
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_program_relieves_an_overloaded_node_and_a_freeze_loses_packet_ins() {
+        let home = tempfile::tempdir().unwrap();
+        fs::write(home.path().join("load.csv"), "Time;s1\r\n0;0\r\n1,5;100\r\n").unwrap();
+        let file = format!(
+            "topology: linear,1\ndelivery: best-effort\nnodes: [{{capacity: 50}}, {{}}, {{}}]\nload: {{kind: trace, file: load.csv}}\nduration: 6s\n\
+             faults: [{{at: 5s, freeze: 2}}]\ncompare: {{policy: [baton migrate s1 --to 1, baton migrate s1 --to 2]}}\n{LEASES}"
+        );
+        let (cases, _) = end(begin(home.path(), &file), DONE).await;
+        let (slow, frozen) = (&cases[0], &cases[1]);
+        // At twice its capacity, the last packet-in of 4.5 s waits as long again.
+        assert!(slow["response_p99_ms"].as_f64() > Some(2_000.0) && slow["lost"] == 0, "{slow}");
+        assert!(
+            frozen["response_p99_ms"].as_f64() < Some(2_000.0)
+                && frozen["lost"].as_u64() > Some(50),
+            "{frozen}"
+        );
+        assert!(
+            rows(home.path(), "faults.csv").iter().all(|row| row["event"] == "node 2 is frozen")
+        );
+        let (_, said) = end(
+            begin(
+                home.path(),
+                "topology: linear,1\ncompare: {policy: 'sh -c \"echo oops; exit 3\"'}",
+            ),
+            FAILED,
+        )
+        .await;
+        assert!(
+            said.contains("exit status: 3")
+                && said.contains("\n  oops")
+                && said.contains("e-results-2"),
+            "{said}"
+        );
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn the_pool_follows_the_load_and_loses_nothing() {
+        let home = tempfile::tempdir().unwrap();
+        let rates = (1..=8).map(|switch| format!("0,s{switch},25\n7,s{switch},2\n"));
+        fs::write(
+            home.path().join("load.csv"),
+            format!("time,switch,rate\n{}", rates.collect::<String>()),
+        )
+        .unwrap();
+        let file = format!(
+            "topology: linear,8\nnodes: 4\nmin_nodes: 3\ncapacity: 60\nload: {{kind: trace, file: load.csv}}\nduration: 16s\n\
+             compare: {{policy: built-in}}\n{LEASES}"
+        );
+        let (cases, _) = end(begin(home.path(), &file), DONE).await;
+        assert!(cases[0]["lost"] == 0 && cases[0]["repeated"] == 0, "{cases}");
+        let events: Vec<_> =
+            rows(home.path(), "faults.csv").iter().map(|row| row["event"].clone()).collect();
+        assert_eq!(events, ["node 4 is started", "node 4 is stopped"]);
+        let timeline = rows(home.path(), "timeline.csv");
+        assert!(
+            timeline.iter().any(|row| row["node"] == "4" && number(row, "packet_ins_per_s") > 0.0)
+        );
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_function_finds_the_first_owners_and_gets_its_move_and_its_node() {
+        let home = tempfile::tempdir().unwrap();
+        let policy = "import time\ntime.sleep(2)\ndef policy(cluster):\n    \
+            return {it: 1 for it in cluster.switches if it.owner == 3 and it.load > 0}, 4";
+        fs::write(home.path().join("mine.py"), policy).unwrap();
+        let file = format!(
+            "topology: linear,3\nnodes: 4\nmin_nodes: 3\nfirst_owners: [2, 3, 2]\nduration: 5s\npolicy_every: 500ms\n\
+             compare: {{policy: mine.py, protocol: elasticon}}\n{LEASES}"
+        );
+        end(begin(home.path(), &file), DONE).await;
+        let column = |file, name| {
+            Vec::from_iter(rows(home.path(), file).iter().map(|row| row[name].clone()))
+        };
+        assert_eq!(column("owners.csv", "owner"), ["2", "3", "2", "1"]);
+        assert_eq!(column("migrations.csv", "protocol"), ["elasticon"]);
+        assert_eq!(column("faults.csv", "event"), ["node 4 is started"]);
+    }
 }

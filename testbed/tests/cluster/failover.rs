@@ -4,6 +4,7 @@ use super::common::*;
 use openflow::Role;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn another_node_answers_after_the_owner_is_killed_and_the_owner_comes_back_as_standby() {
     let mut lab = start_with(2, Options::default()).await;
     let [switch, other] = &lab.switches[..] else { unreachable!("two switches were started") };

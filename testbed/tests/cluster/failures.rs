@@ -39,42 +39,50 @@ fn chosen(fault: Fault) -> Vec<Case> {
     each.collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn if_any_party_is_killed_the_migration_ends_and_nothing_is_lost() {
-    let mut cases = chosen(Fault::Kill);
-    cases.push(case(Protocol::Erc, Victim::Source, Fault::Kill, "drain"));
-    let trials = run_cases(&cases).await;
-    // A winner waits five seconds for a source that is only silent, and no longer for one that the log calls dead.
-    assert!(trials[cases.len() - 1].longest_gap_us < 4_000_000, "{trials:?}");
+mod timed {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "test-all: judges timing"]
+    async fn if_any_party_is_killed_the_migration_ends_and_nothing_is_lost() {
+        let mut cases = chosen(Fault::Kill);
+        cases.push(case(Protocol::Erc, Victim::Source, Fault::Kill, "drain"));
+        let trials = run_cases(&cases).await;
+        // A winner waits five seconds for a source that is only silent, and no longer for one that the log calls dead.
+        assert!(trials[cases.len() - 1].longest_gap_us < 4_000_000, "{trials:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "test-all: judges timing"]
+    async fn an_operator_cancels_before_the_commit_and_not_after_it_and_a_node_that_blinks_costs_nothing()
+     {
+        let trials = run_cases(&[
+            case(Protocol::Elasticon, Victim::Nobody, Fault::Cancel, "equal"),
+            case(Protocol::Erc, Victim::Nobody, Fault::Cancel, "answer"),
+            case(Protocol::Erc, Victim::Nobody, Fault::Nothing, "answer"),
+            case(Protocol::Erc, Victim::Source, Fault::Blink, "marker"),
+        ])
+        .await;
+        let ended: Vec<Ended> = trials.iter().map(|trial| trial.ended).collect();
+        assert_eq!(ended[1..3], [Ended::Done, Ended::Done], "it was committed");
+    }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn a_network_fault_loses_nothing_and_a_restart_of_the_switch_reports_its_gap() {
-    run_cases(&[
-        case(Protocol::Erc, Victim::Source, Fault::Channel, "drain"),
-        case(Protocol::Elasticon, Victim::Winner, Fault::Channel, "marker"),
-        case(Protocol::Erc, Victim::Source, Fault::Isolate, "marker"),
-        case(Protocol::Direct, Victim::Winner, Fault::Isolate, "master"),
-        case(Protocol::Elasticon, Victim::Nobody, Fault::Sever, "drain"),
-        case(Protocol::Erc, Victim::Nobody, Fault::NoMajority, "marker"),
-        case(Protocol::Erc, Victim::Nobody, Fault::SwitchRestart, "marker"),
-    ])
-    .await;
-}
+mod long {
+    use super::*;
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn an_operator_cancels_before_the_commit_and_not_after_it_and_a_node_that_blinks_costs_nothing()
- {
-    let trials = run_cases(&[
-        case(Protocol::Elasticon, Victim::Nobody, Fault::Cancel, "equal"),
-        case(Protocol::Erc, Victim::Nobody, Fault::Cancel, "answer"),
-        case(Protocol::Erc, Victim::Nobody, Fault::Nothing, "answer"),
-        case(Protocol::Erc, Victim::Source, Fault::Blink, "marker"),
-    ])
-    .await;
-    let ended: Vec<Ended> = trials.iter().map(|trial| trial.ended).collect();
-    assert_eq!(ended[1..3], [Ended::Done, Ended::Done], "it was committed");
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: judges timing"]
+    async fn a_network_fault_loses_nothing_and_a_restart_of_the_switch_reports_its_gap() {
+        run_cases(&[
+            case(Protocol::Erc, Victim::Source, Fault::Channel, "drain"),
+            case(Protocol::Elasticon, Victim::Winner, Fault::Channel, "marker"),
+            case(Protocol::Erc, Victim::Source, Fault::Isolate, "marker"),
+            case(Protocol::Direct, Victim::Winner, Fault::Isolate, "master"),
+            case(Protocol::Elasticon, Victim::Nobody, Fault::Sever, "drain"),
+            case(Protocol::Erc, Victim::Nobody, Fault::NoMajority, "marker"),
+            case(Protocol::Erc, Victim::Nobody, Fault::SwitchRestart, "marker"),
+        ])
+        .await;
+    }
 }

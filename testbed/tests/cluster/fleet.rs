@@ -3,51 +3,6 @@
 use super::common::*;
 use testbed::bench::fleet::{Common, drain, idle, pool, race, ranking};
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_release() {
-    let options = idle::Options {
-        switches: 0,
-        seconds: 3,
-        against: released::FIRST.to_owned(),
-        common: Common::default(),
-    };
-    let costs = idle::run(&options).await.unwrap();
-    assert!(costs.now.wake_ups_per_s * 3.0 < costs.released.wake_ups_per_s, "{costs:?}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn a_pool_of_7_nodes_and_20_switches_stays_healthy() {
-    stays_healthy(7, 20, 1).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: takes minutes"]
-async fn a_pool_of_32_nodes_and_2000_switches_stays_healthy() {
-    stays_healthy(32, 2_000, 40).await;
-}
-
-/// The simulator's tests judge what these two measure.
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn the_benchmarks_of_drains_and_rankings_run() {
-    let common = Common::default;
-    let options = drain::Options { switches: vec![30], rate: 30, parallel: 64, common: common() };
-    let drained = &drain::run(&options).await.unwrap()[0];
-    assert!(drained.moved > 0 && drained.report.lost == 0, "{drained:?}");
-    let options = ranking::Options {
-        nodes: 3,
-        candidates: 1,
-        migrations: 4,
-        lead_seconds: 0,
-        seed: 1,
-        common: common(),
-    };
-    let waited = ranking::run(&options).await.unwrap();
-    assert!(waited.ranked_us.mean > 0.0 && waited.random_us.mean > 0.0, "{waited:?}");
-}
-
 async fn stays_healthy(nodes: u64, switches: u64, seconds: u64) {
     let (controllers, long_leases, common) = (3, true, Common::default());
     let options = pool::Options { nodes, switches, controllers, seconds, long_leases, common };
@@ -55,16 +10,66 @@ async fn stays_healthy(nodes: u64, switches: u64, seconds: u64) {
     assert!(outcome.is_good(), "{outcome:?}");
 }
 
-/// The short form is `races.rs` of the crate `worlds`.
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: judges timing on three clusters"]
-async fn a_far_frozen_or_overloaded_loser_delays_no_race() {
-    let options = race::Options {
-        nodes: vec![3, 5, 9],
-        migrations: 15,
-        rule: Default::default(),
-        common: Common::default(),
-    };
-    let rows = race::run(&options).await.unwrap();
-    assert!(rows.len() == 15 && rows.iter().all(race::Row::holds), "{rows:?}");
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: judges timing"]
+    async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_release() {
+        let options = idle::Options {
+            switches: 0,
+            seconds: 3,
+            against: released::FIRST.to_owned(),
+            common: Common::default(),
+        };
+        let costs = idle::run(&options).await.unwrap();
+        assert!(costs.now.wake_ups_per_s * 3.0 < costs.released.wake_ups_per_s, "{costs:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: judges timing"]
+    async fn a_pool_of_7_nodes_and_20_switches_stays_healthy() {
+        stays_healthy(7, 20, 1).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: takes minutes"]
+    async fn a_pool_of_32_nodes_and_2000_switches_stays_healthy() {
+        stays_healthy(32, 2_000, 40).await;
+    }
+
+    /// The simulator's tests judge what these two measure.
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn the_benchmarks_of_drains_and_rankings_run() {
+        let common = Common::default;
+        let options =
+            drain::Options { switches: vec![30], rate: 30, parallel: 64, common: common() };
+        let drained = &drain::run(&options).await.unwrap()[0];
+        assert!(drained.moved > 0 && drained.report.lost == 0, "{drained:?}");
+        let options = ranking::Options {
+            nodes: 3,
+            candidates: 1,
+            migrations: 4,
+            lead_seconds: 0,
+            seed: 1,
+            common: common(),
+        };
+        let waited = ranking::run(&options).await.unwrap();
+        assert!(waited.ranked_us.mean > 0.0 && waited.random_us.mean > 0.0, "{waited:?}");
+    }
+
+    /// The short form is `races.rs` of the crate `worlds`.
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: judges timing on three clusters"]
+    async fn a_far_frozen_or_overloaded_loser_delays_no_race() {
+        let options = race::Options {
+            nodes: vec![3, 5, 9],
+            migrations: 15,
+            rule: Default::default(),
+            common: Common::default(),
+        };
+        let rows = race::run(&options).await.unwrap();
+        assert!(rows.len() == 15 && rows.iter().all(race::Row::holds), "{rows:?}");
+    }
 }

@@ -130,42 +130,6 @@ async fn a_node_whose_guest_fails_hands_over_and_takes_nothing_until_it_is_back(
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_move_ends_at_the_other_party_if_a_guest_dies_in_the_midst_of_it() {
-    let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
-    let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
-    let switch = &lab.switches[0];
-    for (is_committed, source_dies) in [(false, false), (false, true), (true, false), (true, true)]
-    {
-        lab.settled().await.unwrap();
-        switch.set_rate(100);
-        let source = lab.owner(switch).await.unwrap();
-        let target = lab.another(source);
-        let (victim, survivor) = if source_dies { (source, target) } else { (target, source) };
-        // The source commits at the marker, and ends at the reply to its barrier.
-        switch.mute(source, !is_committed);
-        switch.set_barriers(Barriers::Late);
-        let open = ["migrate", "s1", "--to", &target.to_string(), "--no-wait"];
-        lab.cluster.call(&open).await.unwrap();
-        let state = if is_committed { "committed" } else { "open" };
-        until_status(&lab.cluster, "the move", |status| status["migrations"][0]["state"] == state)
-            .await;
-        hubs[&victim].set(Behaviour::Dead);
-        let is_known = |seen: &SwitchState| seen.connected == [survivor];
-        lab.cluster.wait_for_switch(switch.dpid(), "the loss", LONG, is_known).await.unwrap();
-        switch.mute(source, false);
-        switch.set_barriers(Barriers::Answered);
-        until_status(&lab.cluster, "the end of the move", |status| {
-            status["migrations"] == json!([])
-        })
-        .await;
-        assert_eq!(master_but(switch, victim).await, survivor);
-        switch.answers(20).await.unwrap();
-        hubs[&victim].set(Behaviour::Prompt);
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn the_guest_of_an_isolated_owner_writes_nothing() {
     let hubs = hubs(3, Version::V1_3, Behaviour::Prompt).await;
     let lab =
@@ -190,56 +154,6 @@ async fn the_guest_of_an_isolated_owner_writes_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn the_session_changes_to_the_version_of_a_guest_that_starts_late() {
-    let hubs = hubs(1, Version::V1_0, Behaviour::Dead).await;
-    let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
-    let version = || lab.switches[0].look(|it| it.version(vswitch::ConnectionId(1)));
-    until_status(&lab.cluster, "a guest that is down", |status| {
-        guest(status, 1)["state"] == "down"
-    })
-    .await;
-    assert_eq!(version(), Some(Version::V1_5));
-    hubs[&1].set(Behaviour::Prompt);
-    lab.cluster.settled(&lab.switches[0]).await.unwrap();
-    assert_eq!(version(), Some(Version::V1_0));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_guests_time_is_its_switchs_load_and_a_move_can_relieve_it() {
-    let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
-    let settings = format!("timeout_ms = {LONG_TIMEOUT_MS}\npacket_ins = 'Owner'");
-    let lab = start_hosting_with(&hubs, long_leases(), &settings).await;
-    let (switch, cluster) = (&lab.switches[0], &lab.cluster);
-    lab.settled().await.unwrap();
-    let source = lab.owner(switch).await.unwrap();
-    let target = lab.another(source);
-
-    // The first of 20 packet-ins waits for 19 more, and they wait for 9.5 on average.
-    hubs[&source].set(Behaviour::Slow);
-    let before = hubs[&source].stats().packet_ins;
-    until_true("20 packet-ins", || {
-        switch.raise();
-        hubs[&source].stats().packet_ins >= before + 20
-    })
-    .await;
-    hubs[&source].set(Behaviour::Prompt);
-    until_metric(cluster, source, "baton_packet_in_seconds_sum", 2).await;
-    let is_busy = |top: &Value| top["switches"][0]["processor"].as_f64() > Some(0.02);
-    until_json(cluster, "top -n 1 --every 1ms", "the guest's time", is_busy).await;
-    assert_eq!(hubs[&target].stats().packet_ins, 0);
-
-    switch.set_rate(400);
-    place(&lab, switch, target).await;
-    until_true("packet-ins at the other guest", || hubs[&target].stats().packet_ins > 0).await;
-    let relieved = hubs[&source].stats().packet_ins;
-    switch.answers(100).await.unwrap();
-    assert_eq!(hubs[&source].stats().packet_ins, relieved);
-    assert!(lab.report(LONG).await.is_exactly_once());
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn what_a_dead_node_s_guest_has_not_answered_is_given_to_the_next() {
     let hubs = hubs(3, Version::V1_3, Behaviour::Prompt).await;
     let mut lab = start_hosting(&hubs, Options::default(), LONG_TIMEOUT_MS).await;
@@ -257,4 +171,97 @@ async fn what_a_dead_node_s_guest_has_not_answered_is_given_to_the_next() {
     lab.answers(100).await.unwrap();
     let report = lab.report(LONG).await;
     assert!(report.lost == 0 && report.twice < 600, "{report:?}");
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_move_ends_at_the_other_party_if_a_guest_dies_in_the_midst_of_it() {
+        let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
+        let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
+        let switch = &lab.switches[0];
+        for (is_committed, source_dies) in
+            [(false, false), (false, true), (true, false), (true, true)]
+        {
+            lab.settled().await.unwrap();
+            switch.set_rate(100);
+            let source = lab.owner(switch).await.unwrap();
+            let target = lab.another(source);
+            let (victim, survivor) = if source_dies { (source, target) } else { (target, source) };
+            // The source commits at the marker, and ends at the reply to its barrier.
+            switch.mute(source, !is_committed);
+            switch.set_barriers(Barriers::Late);
+            let open = ["migrate", "s1", "--to", &target.to_string(), "--no-wait"];
+            lab.cluster.call(&open).await.unwrap();
+            let state = if is_committed { "committed" } else { "open" };
+            until_status(&lab.cluster, "the move", |status| {
+                status["migrations"][0]["state"] == state
+            })
+            .await;
+            hubs[&victim].set(Behaviour::Dead);
+            let is_known = |seen: &SwitchState| seen.connected == [survivor];
+            lab.cluster.wait_for_switch(switch.dpid(), "the loss", LONG, is_known).await.unwrap();
+            switch.mute(source, false);
+            switch.set_barriers(Barriers::Answered);
+            until_status(&lab.cluster, "the end of the move", |status| {
+                status["migrations"] == json!([])
+            })
+            .await;
+            assert_eq!(master_but(switch, victim).await, survivor);
+            switch.answers(20).await.unwrap();
+            hubs[&victim].set(Behaviour::Prompt);
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn the_session_changes_to_the_version_of_a_guest_that_starts_late() {
+        let hubs = hubs(1, Version::V1_0, Behaviour::Dead).await;
+        let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
+        let version = || lab.switches[0].look(|it| it.version(vswitch::ConnectionId(1)));
+        until_status(&lab.cluster, "a guest that is down", |status| {
+            guest(status, 1)["state"] == "down"
+        })
+        .await;
+        assert_eq!(version(), Some(Version::V1_5));
+        hubs[&1].set(Behaviour::Prompt);
+        lab.cluster.settled(&lab.switches[0]).await.unwrap();
+        assert_eq!(version(), Some(Version::V1_0));
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_guests_time_is_its_switchs_load_and_a_move_can_relieve_it() {
+        let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
+        let settings = format!("timeout_ms = {LONG_TIMEOUT_MS}\npacket_ins = 'Owner'");
+        let lab = start_hosting_with(&hubs, long_leases(), &settings).await;
+        let (switch, cluster) = (&lab.switches[0], &lab.cluster);
+        lab.settled().await.unwrap();
+        let source = lab.owner(switch).await.unwrap();
+        let target = lab.another(source);
+
+        // The first of 20 packet-ins waits for 19 more, and they wait for 9.5 on average.
+        hubs[&source].set(Behaviour::Slow);
+        let before = hubs[&source].stats().packet_ins;
+        until_true("20 packet-ins", || {
+            switch.raise();
+            hubs[&source].stats().packet_ins >= before + 20
+        })
+        .await;
+        hubs[&source].set(Behaviour::Prompt);
+        until_metric(cluster, source, "baton_packet_in_seconds_sum", 2).await;
+        let is_busy = |top: &Value| top["switches"][0]["processor"].as_f64() > Some(0.02);
+        until_json(cluster, "top -n 1 --every 1ms", "the guest's time", is_busy).await;
+        assert_eq!(hubs[&target].stats().packet_ins, 0);
+
+        switch.set_rate(400);
+        place(&lab, switch, target).await;
+        until_true("packet-ins at the other guest", || hubs[&target].stats().packet_ins > 0).await;
+        let relieved = hubs[&source].stats().packet_ins;
+        switch.answers(100).await.unwrap();
+        assert_eq!(hubs[&source].stats().packet_ins, relieved);
+        assert!(lab.report(LONG).await.is_exactly_once());
+    }
 }

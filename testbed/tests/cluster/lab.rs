@@ -100,57 +100,64 @@ async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind(
     assert!(ask(&baton, &admin, &["status"]).await.is_err(), "its nodes are gone");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_lab_grows_with_its_load_and_shrinks_after_it() {
-    let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
-    let page = include_str!("../../../docs/balancing.md");
-    let line = page.split('`').find(|text| text.starts_with("baton lab ")).unwrap();
-    let mut lab = Command::new(beside_this_executable("baton").unwrap())
-        .args(line.split(' ').skip(1))
-        .args(["--port", &ports.take().unwrap().to_string()])
-        .env("TMPDIR", temp.path())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut printed = BufReader::new(lab.stderr.take().unwrap()).lines();
-    let mut text = String::new();
-    let shrinks = async {
-        while !text.contains("removed: 3 nodes")
-            && let Some(line) = printed.next_line().await.unwrap()
-        {
-            text += &(line + "\n");
-        }
-    };
-    // The lab must end its nodes before the test may fail.
-    let _ = timeout(6 * LONG, shrinks).await;
-    Command::new("kill").args(["-INT", &lab.id().unwrap().to_string()]).status().await.unwrap();
-    assert!(lab.wait().await.unwrap().success(), "{text}");
-    assert!(text.contains("node 4 joins: 4 nodes") && text.contains("removed: 3 nodes"), "{text}");
-}
-
 fn rate(of: &Value) -> f64 {
     of["packet_ins_per_s"].as_f64().unwrap()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_lab_shows_why_its_application_does_not_start() {
-    let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
-    let app = temp.path().join("broken");
-    fs::write(&app, "#!/bin/sh\necho a library is missing\nexit 1\n").unwrap();
-    fs::set_permissions(&app, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
-    let mut lab = Command::new(beside_this_executable("baton").unwrap())
-        .args(["lab", "--nodes", "1", "--port", &ports.take().unwrap().to_string(), "--app"])
-        .arg(app)
-        .env("TMPDIR", temp.path())
-        .stderr(Stdio::piped())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
-    let mut lines = BufReader::new(lab.stderr.take().unwrap()).lines();
-    let line = line_with(&mut lines, "its last output").await;
-    Command::new("kill").args(["-INT", &lab.id().unwrap().to_string()]).status().await.unwrap();
-    assert!(lab.wait().await.unwrap().success());
-    assert!(line.ends_with("a library is missing"), "{line}");
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_lab_grows_with_its_load_and_shrinks_after_it() {
+        let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
+        let page = include_str!("../../../docs/balancing.md");
+        let line = page.split('`').find(|text| text.starts_with("baton lab ")).unwrap();
+        let mut lab = Command::new(beside_this_executable("baton").unwrap())
+            .args(line.split(' ').skip(1))
+            .args(["--port", &ports.take().unwrap().to_string()])
+            .env("TMPDIR", temp.path())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut printed = BufReader::new(lab.stderr.take().unwrap()).lines();
+        let mut text = String::new();
+        let shrinks = async {
+            while !text.contains("removed: 3 nodes")
+                && let Some(line) = printed.next_line().await.unwrap()
+            {
+                text += &(line + "\n");
+            }
+        };
+        // The lab must end its nodes before the test may fail.
+        let _ = timeout(6 * LONG, shrinks).await;
+        Command::new("kill").args(["-INT", &lab.id().unwrap().to_string()]).status().await.unwrap();
+        assert!(lab.wait().await.unwrap().success(), "{text}");
+        assert!(
+            text.contains("node 4 joins: 4 nodes") && text.contains("removed: 3 nodes"),
+            "{text}"
+        );
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_lab_shows_why_its_application_does_not_start() {
+        let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
+        let app = temp.path().join("broken");
+        fs::write(&app, "#!/bin/sh\necho a library is missing\nexit 1\n").unwrap();
+        fs::set_permissions(&app, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+        let mut lab = Command::new(beside_this_executable("baton").unwrap())
+            .args(["lab", "--nodes", "1", "--port", &ports.take().unwrap().to_string(), "--app"])
+            .arg(app)
+            .env("TMPDIR", temp.path())
+            .stderr(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap();
+        let mut lines = BufReader::new(lab.stderr.take().unwrap()).lines();
+        let line = line_with(&mut lines, "its last output").await;
+        Command::new("kill").args(["-INT", &lab.id().unwrap().to_string()]).status().await.unwrap();
+        assert!(lab.wait().await.unwrap().success());
+        assert!(line.ends_with("a library is missing"), "{line}");
+    }
 }

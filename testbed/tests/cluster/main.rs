@@ -1,6 +1,7 @@
 //! System tests: real `baton` processes with virtual switches.
 //!
-//! They run the `baton` of their own profile, which `cargo test --workspace` builds.
+//! They run the `baton` of their own profile, which `cargo test --workspace` builds. CI selects tests by name: those in a
+//! module `timed` get the machine alone, and those in a module `long` run only in `make long`.
 
 #![allow(clippy::unwrap_used)]
 

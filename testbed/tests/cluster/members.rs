@@ -72,24 +72,6 @@ async fn a_member_that_returns_at_another_address_takes_part_again() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_cluster_whose_members_have_all_moved_finds_itself_again() {
-    let options = Options { joiners: 3, ..long_leases() };
-    let mut cluster = start_cluster(options).await;
-    for node in [1, 2, 3] {
-        cluster.stop(node).await.unwrap();
-    }
-
-    for node in [1, 2, 3] {
-        moves(&cluster, node, node + 3);
-        set_members(&cluster, node, [(1, 4), (2, 5), (3, 6)]);
-    }
-    cluster.run_all().unwrap();
-    // Node 1 answers operators where node 4 would have.
-    members_are(&cluster, 4, &[1, 2, 3]).await;
-}
-
 /// Without TLS, another process can claim a member's id, but does not have its data.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
@@ -130,58 +112,83 @@ fn copy(from: &Path, to: &Path) {
     assert!(copied.success());
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn of_a_member_and_its_copy_the_copy_ends_and_the_log_stays_as_it_is() {
-    let options = Options { joiners: 1, ..long_leases() };
-    let mut cluster = start_cluster(options).await;
-    cluster.stop(3).await.unwrap();
-    copy(&cluster.data(3), &cluster.data(4));
-    cluster.run(3).unwrap();
-    cluster.healthy().await.unwrap();
-    members_are(&cluster, 1, &[1, 2, 3]).await;
-    let text = fs::read_to_string(cluster.configuration(4)).unwrap();
-    fs::write(cluster.configuration(4), text.replace("id = 4", "id = 3")).unwrap();
-    // The copy advertises first its own address, then the member's.
-    for advertised in [4, 3] {
-        set_members(&cluster, 4, [(1, 1), (2, 2), (3, advertised)]);
-        let before = applied(&cluster).await;
-        cluster.run(4).unwrap();
-        assert!(!cluster.ended(4).await.unwrap(), "two processes have one number");
-        let log = cluster.log_tail(4);
-        assert!(log.contains("node 3 is a member already") || log.contains("as node 3"), "{log}");
-        let grown = applied(&cluster).await - before;
-        assert!(grown < 10, "{grown} entries");
-        members_are(&cluster, 1, &[1, 2, 3]).await;
-    }
-    cluster.check_alive().unwrap();
-}
-
 async fn applied(cluster: &Cluster) -> u64 {
     let status = cluster.baton_at(1, &["status"]).await.unwrap();
     status.json["applied"].as_u64().unwrap()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_member_that_no_leader_reaches_shows_at_every_node_with_the_reason() {
-    let options = Options { proxied: true, ..long_leases() };
-    let mut cluster = start_cluster(options).await;
-    members_are(&cluster, 1, &[1, 2, 3]).await;
-    let leader = cluster.leader().await.unwrap();
-    let cut = leader % 3 + 1;
-    // What the others dial is refused; what the node dials itself passes.
-    for other in cluster.ids().filter(|&other| other != cut) {
-        cluster.link(other, cut, Mode::Cut).unwrap();
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_cluster_whose_members_have_all_moved_finds_itself_again() {
+        let options = Options { joiners: 3, ..long_leases() };
+        let mut cluster = start_cluster(options).await;
+        for node in [1, 2, 3] {
+            cluster.stop(node).await.unwrap();
+        }
+
+        for node in [1, 2, 3] {
+            moves(&cluster, node, node + 3);
+            set_members(&cluster, node, [(1, 4), (2, 5), (3, 6)]);
+        }
+        cluster.run_all().unwrap();
+        // Node 1 answers operators where node 4 would have.
+        members_are(&cluster, 4, &[1, 2, 3]).await;
     }
-    let (name, before) = (format!("node {cut}"), applied(&cluster).await);
-    for node in cluster.ids() {
-        says(&cluster, node, &[&name, "no Raft entries"]).await;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn of_a_member_and_its_copy_the_copy_ends_and_the_log_stays_as_it_is() {
+        let options = Options { joiners: 1, ..long_leases() };
+        let mut cluster = start_cluster(options).await;
+        cluster.stop(3).await.unwrap();
+        copy(&cluster.data(3), &cluster.data(4));
+        cluster.run(3).unwrap();
+        cluster.healthy().await.unwrap();
+        members_are(&cluster, 1, &[1, 2, 3]).await;
+        let text = fs::read_to_string(cluster.configuration(4)).unwrap();
+        fs::write(cluster.configuration(4), text.replace("id = 4", "id = 3")).unwrap();
+        // The copy advertises first its own address, then the member's.
+        for advertised in [4, 3] {
+            set_members(&cluster, 4, [(1, 1), (2, 2), (3, advertised)]);
+            let before = applied(&cluster).await;
+            cluster.run(4).unwrap();
+            assert!(!cluster.ended(4).await.unwrap(), "two processes have one number");
+            let log = cluster.log_tail(4);
+            assert!(
+                log.contains("node 3 is a member already") || log.contains("as node 3"),
+                "{log}"
+            );
+            let grown = applied(&cluster).await - before;
+            assert!(grown < 10, "{grown} entries");
+            members_are(&cluster, 1, &[1, 2, 3]).await;
+        }
+        cluster.check_alive().unwrap();
     }
-    // The log must not grow during several rounds of the leader's checks.
-    tokio::time::sleep(Duration::from_secs(3)).await;
-    let grown = applied(&cluster).await - before;
-    assert!(grown < 10, "the log grew by {grown} entries");
-    cluster.heal();
-    cluster.healthy().await.unwrap();
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_member_that_no_leader_reaches_shows_at_every_node_with_the_reason() {
+        let options = Options { proxied: true, ..long_leases() };
+        let mut cluster = start_cluster(options).await;
+        members_are(&cluster, 1, &[1, 2, 3]).await;
+        let leader = cluster.leader().await.unwrap();
+        let cut = leader % 3 + 1;
+        // What the others dial is refused; what the node dials itself passes.
+        for other in cluster.ids().filter(|&other| other != cut) {
+            cluster.link(other, cut, Mode::Cut).unwrap();
+        }
+        let (name, before) = (format!("node {cut}"), applied(&cluster).await);
+        for node in cluster.ids() {
+            says(&cluster, node, &[&name, "no Raft entries"]).await;
+        }
+        // The log must not grow during several rounds of the leader's checks.
+        tokio::time::sleep(Duration::from_secs(3)).await;
+        let grown = applied(&cluster).await - before;
+        assert!(grown < 10, "the log grew by {grown} entries");
+        cluster.heal();
+        cluster.healthy().await.unwrap();
+    }
 }

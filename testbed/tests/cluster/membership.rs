@@ -8,41 +8,6 @@ use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_cluster_grows_from_one_node_to_five_and_shrinks_to_three_and_forgets_nothing() {
-    let options = Options { nodes: 1, joiners: 4, ..long_leases() };
-    let mut lab = start_with(6, options).await;
-    lab.set_rate(50);
-    for (newcomer, member) in [(2, 1), (3, 2), (4, 3), (5, 1)] {
-        lab.cluster.run_joining(newcomer, member, None).unwrap();
-        votes(&lab.cluster, newcomer).await;
-        lab.settled().await.unwrap();
-        // Each newcomer is given a switch, so that the history passes through all of them.
-        place(&lab, &lab.switches[newcomer as usize - 2], newcomer).await;
-    }
-    let grown = histories(&lab).await;
-    for leaver in [1, 2] {
-        let node = leaver.to_string();
-        expect(&lab.cluster, &format!("node remove {node}"), REFUSED).await;
-        expect(&lab.cluster, &format!("node drain {leaver} --timeout 30s"), DONE).await;
-        expect(&lab.cluster, &format!("node remove {node}"), DONE).await;
-        lab.cluster.forget(leaver).unwrap();
-        lab.cluster.kill(leaver).await.unwrap();
-    }
-    lab.answers(50).await.unwrap();
-    nothing_lost(&lab).await;
-    assert_eq!(members(&lab.cluster).await, [3, 4, 5]);
-    lab.cluster.healthy().await.unwrap();
-    lab.settled().await.unwrap();
-    let shrunk = histories(&lab).await;
-    for (dpid, changes) in &grown {
-        let now = &shrunk[dpid];
-        assert_eq!(now[..changes.len()], changes[..], "{dpid:?}: what was is still told");
-    }
-    replicas_are_alike(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn a_killed_node_is_replaced_by_one_command_and_never_comes_back() {
     let options = Options { joiners: 2, ..long_leases() };
     let mut lab = start_with(3, options).await;
@@ -224,4 +189,43 @@ async fn replicas_are_alike(lab: &Lab) {
     })
     .await
     .unwrap();
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_cluster_grows_from_one_node_to_five_and_shrinks_to_three_and_forgets_nothing() {
+        let options = Options { nodes: 1, joiners: 4, ..long_leases() };
+        let mut lab = start_with(6, options).await;
+        lab.set_rate(50);
+        for (newcomer, member) in [(2, 1), (3, 2), (4, 3), (5, 1)] {
+            lab.cluster.run_joining(newcomer, member, None).unwrap();
+            votes(&lab.cluster, newcomer).await;
+            lab.settled().await.unwrap();
+            // Each newcomer is given a switch, so that the history passes through all of them.
+            place(&lab, &lab.switches[newcomer as usize - 2], newcomer).await;
+        }
+        let grown = histories(&lab).await;
+        for leaver in [1, 2] {
+            let node = leaver.to_string();
+            expect(&lab.cluster, &format!("node remove {node}"), REFUSED).await;
+            expect(&lab.cluster, &format!("node drain {leaver} --timeout 30s"), DONE).await;
+            expect(&lab.cluster, &format!("node remove {node}"), DONE).await;
+            lab.cluster.forget(leaver).unwrap();
+            lab.cluster.kill(leaver).await.unwrap();
+        }
+        lab.answers(50).await.unwrap();
+        nothing_lost(&lab).await;
+        assert_eq!(members(&lab.cluster).await, [3, 4, 5]);
+        lab.cluster.healthy().await.unwrap();
+        lab.settled().await.unwrap();
+        let shrunk = histories(&lab).await;
+        for (dpid, changes) in &grown {
+            let now = &shrunk[dpid];
+            assert_eq!(now[..changes.len()], changes[..], "{dpid:?}: what was is still told");
+        }
+        replicas_are_alike(&lab).await;
+    }
 }

@@ -12,12 +12,6 @@ async fn a_flood_stays_within_the_budget_and_its_memory_returns() {
     flood(20, 6, LONG_LEASES).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: a minute's flood"]
-async fn a_node_with_512_mib_keeps_its_lease_under_a_flood_of_200_switches() {
-    flood(200, 60, "").await;
-}
-
 /// Floods a node whose process may have 512 MiB. Each backlog alone has room for 48 MiB. `BATON` may name an optimised program.
 async fn flood(switches: usize, seconds: u64, timing: &str) {
     // With more answers, an unoptimised node on a busy machine would read too little to fill its budget.
@@ -75,4 +69,14 @@ async fn flood(switches: usize, seconds: u64, timing: &str) {
         "{before:.0}, {peak:.0} and {after:.0} MiB; the quiet switch: {:?}",
         VirtualSwitch::verdict([&quiet])
     );
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: a minute's flood"]
+    async fn a_node_with_512_mib_keeps_its_lease_under_a_flood_of_200_switches() {
+        flood(200, 60, "").await;
+    }
 }

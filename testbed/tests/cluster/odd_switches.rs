@@ -74,121 +74,6 @@ async fn a_switch_without_roles_is_served_and_moved_under_the_lease_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn direct_is_offered_only_where_a_lost_role_is_told() {
-    let habits = Quirks { demotes_silently: true, ..Quirks::default() };
-    let lab = start_odd(habits, Version::V1_3, "").await;
-    let switch = &lab.switches[0];
-    switch.ready(LONG).await.unwrap();
-    let (owner, dpid) = (lab.owner(switch).await.unwrap(), switch.dpid().to_string());
-    let to = lab.another(owner).to_string();
-    for extra in [&["--dry-run"][..], &[]] {
-        for node in lab.cluster.ids() {
-            let call = [&["migrate", &dpid, "--to", &to, "--protocol", "direct"], extra].concat();
-            let refused = lab.cluster.baton_at(node, &call).await.unwrap();
-            assert_eq!(refused.code, REFUSED, "{refused}");
-            assert!(refused.stderr.contains("ROLE_STATUS"), "{refused}");
-        }
-    }
-    assert_eq!(lab.owner(switch).await.unwrap(), owner, "nothing has moved");
-    assert_eq!(lacks(&lab,).await, ["role-status"]);
-
-    // It has shown it once it did it.
-    switch.set_quirks(Quirks::default());
-    lab.cluster.migrate(switch.dpid(), lab.another(owner)).await.unwrap();
-    lab.cluster.migrate(switch.dpid(), owner).await.unwrap();
-    lab.cluster.migrate_by(switch.dpid(), &["--to", &to, "--protocol", "direct"]).await.unwrap();
-    assert_eq!(lacks(&lab,).await, [""; 0]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_marker_that_the_switch_refuses_is_named_as_the_reason() {
-    let habits = Quirks { refuses_markers: true, ..Quirks::default() };
-    let lab = start_odd(habits, Version::V1_3, "").await;
-    let switch = &lab.switches[0];
-    switch.ready(LONG).await.unwrap();
-    let owner = lab.owner(switch).await.unwrap();
-    let (dpid, to) = (switch.dpid().to_string(), lab.another(owner).to_string());
-    let call = lab.cluster.baton(&["migrate", &dpid, "--to", &to]).await.unwrap();
-    assert_ne!(call.code, 0, "{call}");
-    let why = call.json["aborted_because"].to_string();
-    assert!(why.contains("refused the marker") && why.contains("OFPBAC_BAD_OUT_PORT"), "{call}");
-    switch.set_rate(200);
-    switch.answers(50).await.unwrap();
-    assert_eq!(lab.owner(switch).await.unwrap(), owner);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn deleted_flows_are_put_back_in_one_exchange_by_the_owner_alone() {
-    let lab = start(1).await;
-    let switch = &lab.switches[0];
-    let owner = lab.owner(switch).await.unwrap();
-    for _ in 0..5 {
-        let before: Vec<u64> =
-            lab.cluster.ids().map(|node| switch.counters(node).flow_mods).collect();
-        switch.delete_flows();
-        until("the flow that asks about packets", async || {
-            let flows = switch.look(|switch| switch.flows().len());
-            if flows == 1 { Ok(()) } else { Err(format!("{flows} flows")) }
-        })
-        .await;
-        let after = lab.cluster.ids().map(|node| switch.counters(node).flow_mods);
-        for (node, (after, before)) in lab.cluster.ids().zip(after.zip(before)) {
-            assert_eq!(after - before, u64::from(node == owner), "flow-mods of node {node}");
-        }
-    }
-    switch.set_rate(200);
-    switch.answers(50).await.unwrap();
-    once_and_in_order(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn baton_s_flows_go_to_the_table_that_is_configured_for_the_switch() {
-    let habits = Quirks { first_table: TableId(2), ..Quirks::default() };
-    let lab = start_odd(habits, Version::V1_3, "[openflow]\ntables = { s1 = 2 }\n").await;
-    let switch = &lab.switches[0];
-    switch.ready(LONG).await.unwrap();
-    let tables = switch.look(|switch| switch.flows().iter().map(|it| it.table_id.0).max());
-    assert_eq!(tables, Some(2));
-    lab.cluster
-        .migrate(switch.dpid(), lab.another(lab.owner(switch).await.unwrap()))
-        .await
-        .unwrap();
-    switch.set_rate(200);
-    switch.answers(50).await.unwrap();
-    until("health", async || Ok(lab.cluster.call(&["status"]).await?)).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_refused_table_miss_flow_is_a_problem_until_the_switch_takes_it() {
-    let refusals = [
-        (Quirks { first_table: TableId(2), ..Quirks::default() }, "OFPFMFC_BAD_TABLE_ID"),
-        (Quirks { is_full: true, ..Quirks::default() }, "OFPFMFC_TABLE_FULL"),
-    ];
-    for (habits, code) in refusals {
-        let lab = start_odd(habits, Version::V1_3, "").await;
-        let switch = &lab.switches[0];
-        until_status(&lab.cluster, code, |it| it["problems"].to_string().contains(code)).await;
-        let errors = || lab.cluster.ids().map(|node| switch.counters(node).errors).sum::<u64>();
-        until(
-            "another attempt",
-            async || {
-                if errors() >= 3 { Ok(()) } else { Err(errors().to_string()) }
-            },
-        )
-        .await;
-        assert!(errors() <= FEW, "{} errors", errors());
-        switch.set_quirks(Quirks::default());
-        switch.ready(LONG).await.unwrap();
-        until("health", async || Ok(lab.cluster.call(&["status"]).await?)).await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn a_switch_that_sends_slaves_nothing_gets_no_promise_from_three_nodes() {
     move_and_crash_without_copies(3).await;
 }
@@ -244,4 +129,127 @@ async fn gaps_without_promise(cluster: &Cluster, node: u64) -> u64 {
     let shown = cluster.baton_at(node, &["switch", "show", "s1"]).await.unwrap().json;
     assert_eq!(shown["delivery"]["in_force"], "best-effort", "{shown}");
     shown["delivery"]["gaps"].as_u64().unwrap()
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn direct_is_offered_only_where_a_lost_role_is_told() {
+        let habits = Quirks { demotes_silently: true, ..Quirks::default() };
+        let lab = start_odd(habits, Version::V1_3, "").await;
+        let switch = &lab.switches[0];
+        switch.ready(LONG).await.unwrap();
+        let (owner, dpid) = (lab.owner(switch).await.unwrap(), switch.dpid().to_string());
+        let to = lab.another(owner).to_string();
+        for extra in [&["--dry-run"][..], &[]] {
+            for node in lab.cluster.ids() {
+                let call =
+                    [&["migrate", &dpid, "--to", &to, "--protocol", "direct"], extra].concat();
+                let refused = lab.cluster.baton_at(node, &call).await.unwrap();
+                assert_eq!(refused.code, REFUSED, "{refused}");
+                assert!(refused.stderr.contains("ROLE_STATUS"), "{refused}");
+            }
+        }
+        assert_eq!(lab.owner(switch).await.unwrap(), owner, "nothing has moved");
+        assert_eq!(lacks(&lab,).await, ["role-status"]);
+
+        // It has shown it once it did it.
+        switch.set_quirks(Quirks::default());
+        lab.cluster.migrate(switch.dpid(), lab.another(owner)).await.unwrap();
+        lab.cluster.migrate(switch.dpid(), owner).await.unwrap();
+        lab.cluster
+            .migrate_by(switch.dpid(), &["--to", &to, "--protocol", "direct"])
+            .await
+            .unwrap();
+        assert_eq!(lacks(&lab,).await, [""; 0]);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_marker_that_the_switch_refuses_is_named_as_the_reason() {
+        let habits = Quirks { refuses_markers: true, ..Quirks::default() };
+        let lab = start_odd(habits, Version::V1_3, "").await;
+        let switch = &lab.switches[0];
+        switch.ready(LONG).await.unwrap();
+        let owner = lab.owner(switch).await.unwrap();
+        let (dpid, to) = (switch.dpid().to_string(), lab.another(owner).to_string());
+        let call = lab.cluster.baton(&["migrate", &dpid, "--to", &to]).await.unwrap();
+        assert_ne!(call.code, 0, "{call}");
+        let why = call.json["aborted_because"].to_string();
+        assert!(
+            why.contains("refused the marker") && why.contains("OFPBAC_BAD_OUT_PORT"),
+            "{call}"
+        );
+        switch.set_rate(200);
+        switch.answers(50).await.unwrap();
+        assert_eq!(lab.owner(switch).await.unwrap(), owner);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn deleted_flows_are_put_back_in_one_exchange_by_the_owner_alone() {
+        let lab = start(1).await;
+        let switch = &lab.switches[0];
+        let owner = lab.owner(switch).await.unwrap();
+        for _ in 0..5 {
+            let before: Vec<u64> =
+                lab.cluster.ids().map(|node| switch.counters(node).flow_mods).collect();
+            switch.delete_flows();
+            until("the flow that asks about packets", async || {
+                let flows = switch.look(|switch| switch.flows().len());
+                if flows == 1 { Ok(()) } else { Err(format!("{flows} flows")) }
+            })
+            .await;
+            let after = lab.cluster.ids().map(|node| switch.counters(node).flow_mods);
+            for (node, (after, before)) in lab.cluster.ids().zip(after.zip(before)) {
+                assert_eq!(after - before, u64::from(node == owner), "flow-mods of node {node}");
+            }
+        }
+        switch.set_rate(200);
+        switch.answers(50).await.unwrap();
+        once_and_in_order(&lab).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn baton_s_flows_go_to_the_table_that_is_configured_for_the_switch() {
+        let habits = Quirks { first_table: TableId(2), ..Quirks::default() };
+        let lab = start_odd(habits, Version::V1_3, "[openflow]\ntables = { s1 = 2 }\n").await;
+        let switch = &lab.switches[0];
+        switch.ready(LONG).await.unwrap();
+        let tables = switch.look(|switch| switch.flows().iter().map(|it| it.table_id.0).max());
+        assert_eq!(tables, Some(2));
+        lab.cluster
+            .migrate(switch.dpid(), lab.another(lab.owner(switch).await.unwrap()))
+            .await
+            .unwrap();
+        switch.set_rate(200);
+        switch.answers(50).await.unwrap();
+        until("health", async || Ok(lab.cluster.call(&["status"]).await?)).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_refused_table_miss_flow_is_a_problem_until_the_switch_takes_it() {
+        let refusals = [
+            (Quirks { first_table: TableId(2), ..Quirks::default() }, "OFPFMFC_BAD_TABLE_ID"),
+            (Quirks { is_full: true, ..Quirks::default() }, "OFPFMFC_TABLE_FULL"),
+        ];
+        for (habits, code) in refusals {
+            let lab = start_odd(habits, Version::V1_3, "").await;
+            let switch = &lab.switches[0];
+            until_status(&lab.cluster, code, |it| it["problems"].to_string().contains(code)).await;
+            let errors = || lab.cluster.ids().map(|node| switch.counters(node).errors).sum::<u64>();
+            until("another attempt", async || {
+                if errors() >= 3 { Ok(()) } else { Err(errors().to_string()) }
+            })
+            .await;
+            assert!(errors() <= FEW, "{} errors", errors());
+            switch.set_quirks(Quirks::default());
+            switch.ready(LONG).await.unwrap();
+            until("health", async || Ok(lab.cluster.call(&["status"]).await?)).await;
+        }
+    }
 }

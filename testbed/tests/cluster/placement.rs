@@ -63,25 +63,29 @@ async fn a_group_moves_under_load_and_has_one_way_back() {
     exactly_once(&lab).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn the_next_leader_takes_a_group_back_whose_target_takes_no_more() {
-    let mut lab = start(3).await;
-    let leader = lab.cluster.leader().await.unwrap();
-    let (source, target) = (lab.another(leader), lab.another(lab.another(leader)));
-    expect(&lab.cluster, &format!("migrate s1 s2 s3 --to {source} --atomic"), DONE).await;
-    // The target receives nothing from the second switch, so the group stays half-way.
-    lab.switches[1].mute(target, true);
-    expect(
-        &lab.cluster,
-        &format!("migrate s1 s2 s3 --to {target} --atomic --parallel 1 --no-wait"),
-        DONE,
-    )
-    .await;
-    until_masters(&lab, |at| at[0] == target).await;
-    expect(&lab.cluster, &format!("node cordon {target}"), DONE).await;
-    lab.cluster.kill(leader).await.unwrap();
-    lab.switches[1].mute(target, false);
-    until_printed(&lab, "migration group 2", "returned").await;
-    assert_eq!(masters(&lab,), [source; 3]);
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn the_next_leader_takes_a_group_back_whose_target_takes_no_more() {
+        let mut lab = start(3).await;
+        let leader = lab.cluster.leader().await.unwrap();
+        let (source, target) = (lab.another(leader), lab.another(lab.another(leader)));
+        expect(&lab.cluster, &format!("migrate s1 s2 s3 --to {source} --atomic"), DONE).await;
+        // The target receives nothing from the second switch, so the group stays half-way.
+        lab.switches[1].mute(target, true);
+        expect(
+            &lab.cluster,
+            &format!("migrate s1 s2 s3 --to {target} --atomic --parallel 1 --no-wait"),
+            DONE,
+        )
+        .await;
+        until_masters(&lab, |at| at[0] == target).await;
+        expect(&lab.cluster, &format!("node cordon {target}"), DONE).await;
+        lab.cluster.kill(leader).await.unwrap();
+        lab.switches[1].mute(target, false);
+        until_printed(&lab, "migration group 2", "returned").await;
+        assert_eq!(masters(&lab,), [source; 3]);
+    }
 }

@@ -8,50 +8,6 @@ use tokio::process::Command;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn votes_follow_the_living_nodes_and_the_others_serve() {
-    let mut lab = start_with(2, Options { nodes: 6, ..long_leases() }).await;
-    let voters = until_voters(&lab.cluster, |voters| voters.len() == 5).await;
-    let spare = lab.cluster.ids().find(|node| !voters.contains(node)).unwrap();
-    lab.set_rate(20);
-    place(&lab, &lab.switches[0], spare).await;
-    lab.answers(5).await.unwrap();
-    lab.cluster.baton_at(spare, &["status"]).await.unwrap().done().unwrap();
-
-    expect(&lab.cluster, "node lead 9", NOT_FOUND).await;
-    let led = expect(&lab.cluster, &format!("node lead {spare}"), DONE).await;
-    assert_eq!(led.json["node"]["raft"], "leader", "{led}");
-    let voters = until_voters(&lab.cluster, |voters| voters.len() == 5).await;
-
-    let far = lab.cluster.ids().find(|node| !voters.contains(node)).unwrap();
-    let file = lab.cluster.directory().unwrap().join("regions.yaml");
-    fs::write(&file, format!("placement: {{nodes: [{{id: {far}, region: far}}]}}")).unwrap();
-    expect(&lab.cluster, &format!("apply -f {}", file.display()), DONE).await;
-    until_voters(&lab.cluster, |voters| voters.len() == 5 && voters.contains(&far)).await;
-
-    let term = async |cluster: &Cluster| {
-        cluster.baton_at(spare, &["status"]).await.unwrap().json["term"].as_u64().unwrap()
-    };
-    let before = term(&lab.cluster).await;
-    lab.cluster.kill(far).await.unwrap();
-    expect(&lab.cluster, &format!("node lead {far}"), REFUSED).await;
-    let voters =
-        until_voters(&lab.cluster, |voters| voters.len() == 5 && !voters.contains(&far)).await;
-    assert_eq!(term(&lab.cluster).await, before, "a refusal has caused an election");
-    // Three of the five stop with no pause between them, the leader first.
-    let others = voters.into_iter().filter(|&node| node != spare).take(2);
-    for node in [spare].into_iter().chain(others) {
-        lab.cluster.stop(node).await.unwrap();
-    }
-    expect(&lab.cluster, &format!("node uncordon {far}"), DONE).await;
-    lab.answers(5).await.unwrap();
-    assert_eq!(lab.report(LONG).await.lost, 0);
-
-    lab.cluster.form().await.unwrap();
-    until_voters(&lab.cluster, |voters| voters.len() == 5 && voters.contains(&far)).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn one_configuration_founds_joins_and_replaces_a_lost_disk() {
     let mut cluster = prepare_cluster(Options { nodes: 4, ..secured() }).await;
     for machine in cluster.ids() {
@@ -119,20 +75,6 @@ async fn a_node_with_a_number_takes_a_name_that_no_other_node_gets() {
     cluster.run(3).unwrap();
     until_logged(&cluster, 3, "node 1 has the name n1").await;
     until_names(&cluster, "1=n1 2=").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn the_only_seed_joins_again_after_it_was_removed_and_emptied() {
-    let mut cluster = prepare_cluster(long_leases()).await;
-    cluster.ids().for_each(|machine| configure_by_name(&cluster, machine, 1));
-    cluster.form().await.unwrap();
-    until_voters(&cluster, |voters| voters.len() == 3).await;
-    cluster.stop(1).await.unwrap();
-    expect(&cluster, "node remove 1", DONE).await;
-    fs::remove_dir_all(cluster.data(1)).unwrap();
-    cluster.run(1).unwrap();
-    until_voters(&cluster, |voters| voters == [2, 3, 4]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -261,4 +203,66 @@ pub(super) async fn until_voters(cluster: &Cluster, wanted: impl Fn(&[u64]) -> b
         voters.filter_map(|node| node["id"].as_u64()).collect()
     };
     voters(&until_json(cluster, "node list", "the voters", |list| wanted(&voters(list))).await)
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn votes_follow_the_living_nodes_and_the_others_serve() {
+        let mut lab = start_with(2, Options { nodes: 6, ..long_leases() }).await;
+        let voters = until_voters(&lab.cluster, |voters| voters.len() == 5).await;
+        let spare = lab.cluster.ids().find(|node| !voters.contains(node)).unwrap();
+        lab.set_rate(20);
+        place(&lab, &lab.switches[0], spare).await;
+        lab.answers(5).await.unwrap();
+        lab.cluster.baton_at(spare, &["status"]).await.unwrap().done().unwrap();
+
+        expect(&lab.cluster, "node lead 9", NOT_FOUND).await;
+        let led = expect(&lab.cluster, &format!("node lead {spare}"), DONE).await;
+        assert_eq!(led.json["node"]["raft"], "leader", "{led}");
+        let voters = until_voters(&lab.cluster, |voters| voters.len() == 5).await;
+
+        let far = lab.cluster.ids().find(|node| !voters.contains(node)).unwrap();
+        let file = lab.cluster.directory().unwrap().join("regions.yaml");
+        fs::write(&file, format!("placement: {{nodes: [{{id: {far}, region: far}}]}}")).unwrap();
+        expect(&lab.cluster, &format!("apply -f {}", file.display()), DONE).await;
+        until_voters(&lab.cluster, |voters| voters.len() == 5 && voters.contains(&far)).await;
+
+        let term = async |cluster: &Cluster| {
+            cluster.baton_at(spare, &["status"]).await.unwrap().json["term"].as_u64().unwrap()
+        };
+        let before = term(&lab.cluster).await;
+        lab.cluster.kill(far).await.unwrap();
+        expect(&lab.cluster, &format!("node lead {far}"), REFUSED).await;
+        let voters =
+            until_voters(&lab.cluster, |voters| voters.len() == 5 && !voters.contains(&far)).await;
+        assert_eq!(term(&lab.cluster).await, before, "a refusal has caused an election");
+        // Three of the five stop with no pause between them, the leader first.
+        let others = voters.into_iter().filter(|&node| node != spare).take(2);
+        for node in [spare].into_iter().chain(others) {
+            lab.cluster.stop(node).await.unwrap();
+        }
+        expect(&lab.cluster, &format!("node uncordon {far}"), DONE).await;
+        lab.answers(5).await.unwrap();
+        assert_eq!(lab.report(LONG).await.lost, 0);
+
+        lab.cluster.form().await.unwrap();
+        until_voters(&lab.cluster, |voters| voters.len() == 5 && voters.contains(&far)).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn the_only_seed_joins_again_after_it_was_removed_and_emptied() {
+        let mut cluster = prepare_cluster(long_leases()).await;
+        cluster.ids().for_each(|machine| configure_by_name(&cluster, machine, 1));
+        cluster.form().await.unwrap();
+        until_voters(&cluster, |voters| voters.len() == 3).await;
+        cluster.stop(1).await.unwrap();
+        expect(&cluster, "node remove 1", DONE).await;
+        fs::remove_dir_all(cluster.data(1)).unwrap();
+        cluster.run(1).unwrap();
+        until_voters(&cluster, |voters| voters == [2, 3, 4]).await;
+    }
 }

@@ -64,25 +64,7 @@ async fn every_protocol_from_master_to_master_is_exact() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_switch_of_openflow_1_0_moves_by_the_roles_of_nicira() {
-    let old = |switch| switches::Options { versions: vec![Version::V1_0], ..switch };
-    let lab = start_adjusted(1, long_leases(), old).await;
-    lab.switches[0].set_rate(RATE);
-    for protocol in [Protocol::Erc, Protocol::Elasticon, Protocol::ErcEarly, Protocol::Erc] {
-        let owner = lab.owner(&lab.switches[0]).await.unwrap();
-        let next = owner % 3 + 1;
-        moved(&lab, protocol, next).await;
-        roles(&lab, &[(owner, Role::Slave), (next, Role::Master)]).await;
-    }
-    let dpid = lab.switches[0].dpid().to_string();
-    let call = ["migrate", &dpid, "--auto", "--protocol", "direct"];
-    let refused = lab.cluster.baton(&call).await.unwrap();
-    assert!(refused.done().unwrap_err().0.contains("a switch of OpenFlow 1.0"));
-    once_and_in_order(&lab).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn candidates_race_and_losers_are_slaves_again() {
     let lab = start_with(1, Options { nodes: 4, ..long_leases() }).await;
     let switch = &lab.switches[0];
@@ -97,4 +79,27 @@ async fn candidates_race_and_losers_are_slaves_again() {
         }
     }
     once_and_in_order(&lab).await;
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_switch_of_openflow_1_0_moves_by_the_roles_of_nicira() {
+        let old = |switch| switches::Options { versions: vec![Version::V1_0], ..switch };
+        let lab = start_adjusted(1, long_leases(), old).await;
+        lab.switches[0].set_rate(RATE);
+        for protocol in [Protocol::Erc, Protocol::Elasticon, Protocol::ErcEarly, Protocol::Erc] {
+            let owner = lab.owner(&lab.switches[0]).await.unwrap();
+            let next = owner % 3 + 1;
+            moved(&lab, protocol, next).await;
+            roles(&lab, &[(owner, Role::Slave), (next, Role::Master)]).await;
+        }
+        let dpid = lab.switches[0].dpid().to_string();
+        let call = ["migrate", &dpid, "--auto", "--protocol", "direct"];
+        let refused = lab.cluster.baton(&call).await.unwrap();
+        assert!(refused.done().unwrap_err().0.contains("a switch of OpenFlow 1.0"));
+        once_and_in_order(&lab).await;
+    }
 }

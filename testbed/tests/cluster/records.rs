@@ -5,18 +5,6 @@ use baton_proto::admin::MigrateRequest;
 use migration::ownership::{KEPT_CHANGES, KEPT_MIGRATIONS};
 use std::fs;
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn the_history_has_every_migration_once_although_the_list_of_a_switch_is_cut() {
-    assert_history(KEPT_CHANGES + 5).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: a thousand migrations"]
-async fn the_history_has_every_migration_once_although_the_lists_are_cut() {
-    assert_history(KEPT_MIGRATIONS + 5).await;
-}
-
 async fn assert_history(all: usize) {
     let dir = tempfile::tempdir().unwrap();
     let history = format!("[history]\ndir = {:?}\n", dir.path());
@@ -117,4 +105,20 @@ async fn every_list_is_a_table_in_csv_and_gone_switches_are_forgotten_together()
     }
     until_status(&lab.cluster, "health", |it| it["verdict"] == "healthy" && it["switches"] == 1)
         .await;
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn the_history_has_every_migration_once_although_the_list_of_a_switch_is_cut() {
+        assert_history(KEPT_CHANGES + 5).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: a thousand migrations"]
+    async fn the_history_has_every_migration_once_although_the_lists_are_cut() {
+        assert_history(KEPT_MIGRATIONS + 5).await;
+    }
 }

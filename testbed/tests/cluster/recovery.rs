@@ -80,7 +80,6 @@ async fn the_former_majority_stops_for_good_and_keeps_its_data() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
 async fn a_named_founder_that_finds_a_snapshot_of_release_0_3_waits_and_is_recovered_from_it() {
     let mut cluster = prepare_cluster(Options { nodes: 2, ..long_leases() }).await;
     let (dir, file) = (path(&cluster, ""), path(&cluster, "old.snapshot"));

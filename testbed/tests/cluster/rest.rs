@@ -53,38 +53,6 @@ async fn the_page_about_the_api_works_as_it_stands_there() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: needs curl"]
-async fn a_program_moves_a_switch_and_is_told_what_is_wrong() {
-    let lab = start(2).await;
-    let owner = lab.owner(&lab.switches[0]).await.unwrap();
-    let next = owner % 3 + 1;
-    let request =
-        format!(r#"{{"dpid": "0000000000000001", "candidates": [{next}], "reason": "by REST"}}"#);
-    let (code, record) = curl(&lab, "/v1/migrations", &["-d", &request]).await;
-    assert_eq!((code, &record["state"]), (200, &Value::from("done")), "{record}");
-    until("the new owner", async || {
-        let (_, list) = curl(&lab, &format!("/v1/switches?owner={next}"), &[]).await;
-        let dpids = list["switches"].as_array().unwrap().iter().map(|it| it["dpid"].clone());
-        let is_there = dpids.into_iter().any(|dpid| dpid == "0000000000000001");
-        if is_there { Ok(()) } else { Err(list.to_string()) }
-    })
-    .await;
-
-    for (path, arguments, code, why) in [
-        ("/v1/switches/0000000000000009", &[][..], 404, "no switch"),
-        ("/v1/switches/x", &[], 400, "x"),
-        ("/v1/nodes/2/drain", &["-d", "{\"raeson\": 1}"], 400, "no field"),
-        ("/v1/nodes/9/cordon", &["-X", "POST"], 404, "9"),
-    ] {
-        let (is, problem) = curl(&lab, path, arguments).await;
-        let detail = problem["detail"].as_str().unwrap_or_default();
-        assert!(is == code && detail.contains(why), "{path}: {is} {problem}");
-    }
-    let (_, trail) = curl(&lab, "/v1/audit", &[]).await;
-    assert!(trail.to_string().contains("by REST"), "{trail}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: needs curl"]
 async fn a_viewer_sees_everything_and_changes_nothing() {
     let lab = start_with(1, secured()).await;
     let (code, described) = curl(&lab, "/v1/openapi.json", &[]).await;
@@ -145,40 +113,80 @@ impl Watcher {
     }
 }
 
-/// `BATON_FAILURES` sets how many nodes the watcher loses.
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: needs curl"]
-async fn a_watcher_that_loses_its_node_goes_on_at_another_without_gap_or_repetition() {
-    let mut lab = start(1).await;
-    let failures = std::env::var("BATON_FAILURES").map_or(3, |count| count.parse().unwrap());
-    let (mut last, mut seen) = (0, Vec::new());
-    for failure in 0..failures {
-        let node = failure % 3 + 1;
-        let mut watcher = Watcher::at(&lab, node, last);
-        let flow = format!("priority={},tcp,actions=drop", failure + 1);
-        expect(&lab.cluster, &format!("flow add s1 {flow}"), 0).await;
-        let mut is_lost = false;
-        while let Some(event) = watcher.next().await {
-            let revision = event["revision"].as_u64().unwrap();
-            assert!(revision > last, "{revision} after {last}");
-            last = revision;
-            for change in event["declared"].as_array().unwrap() {
-                let objects = change["objects"].as_array().unwrap().iter();
-                seen.extend(objects.map(|it| it["spec"].as_str().unwrap().to_owned()));
-            }
-            // Other events may come before the flow.
-            if !is_lost
-                && seen.iter().any(|it| *it == format!("priority={},tcp actions=drop", failure + 1))
-            {
-                is_lost = true;
-                lab.cluster.kill_at_once(node).unwrap();
-            }
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: needs curl"]
+    async fn a_program_moves_a_switch_and_is_told_what_is_wrong() {
+        let lab = start(2).await;
+        let owner = lab.owner(&lab.switches[0]).await.unwrap();
+        let next = owner % 3 + 1;
+        let request = format!(
+            r#"{{"dpid": "0000000000000001", "candidates": [{next}], "reason": "by REST"}}"#
+        );
+        let (code, record) = curl(&lab, "/v1/migrations", &["-d", &request]).await;
+        assert_eq!((code, &record["state"]), (200, &Value::from("done")), "{record}");
+        until("the new owner", async || {
+            let (_, list) = curl(&lab, &format!("/v1/switches?owner={next}"), &[]).await;
+            let dpids = list["switches"].as_array().unwrap().iter().map(|it| it["dpid"].clone());
+            let is_there = dpids.into_iter().any(|dpid| dpid == "0000000000000001");
+            if is_there { Ok(()) } else { Err(list.to_string()) }
+        })
+        .await;
+
+        for (path, arguments, code, why) in [
+            ("/v1/switches/0000000000000009", &[][..], 404, "no switch"),
+            ("/v1/switches/x", &[], 400, "x"),
+            ("/v1/nodes/2/drain", &["-d", "{\"raeson\": 1}"], 400, "no field"),
+            ("/v1/nodes/9/cordon", &["-X", "POST"], 404, "9"),
+        ] {
+            let (is, problem) = curl(&lab, path, arguments).await;
+            let detail = problem["detail"].as_str().unwrap_or_default();
+            assert!(is == code && detail.contains(why), "{path}: {is} {problem}");
         }
-        assert!(is_lost, "the node went away before it told of the flow");
-        lab.cluster.kill(node).await.unwrap();
-        lab.cluster.run(node).unwrap();
-        lab.settled().await.unwrap();
+        let (_, trail) = curl(&lab, "/v1/audit", &[]).await;
+        assert!(trail.to_string().contains("by REST"), "{trail}");
     }
-    let all: Vec<_> = (1..=failures).map(|it| format!("priority={it},tcp actions=drop")).collect();
-    assert_eq!(seen, all);
+
+    /// `BATON_FAILURES` sets how many nodes the watcher loses.
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: needs curl"]
+    async fn a_watcher_that_loses_its_node_goes_on_at_another_without_gap_or_repetition() {
+        let mut lab = start(1).await;
+        let failures = std::env::var("BATON_FAILURES").map_or(3, |count| count.parse().unwrap());
+        let (mut last, mut seen) = (0, Vec::new());
+        for failure in 0..failures {
+            let node = failure % 3 + 1;
+            let mut watcher = Watcher::at(&lab, node, last);
+            let flow = format!("priority={},tcp,actions=drop", failure + 1);
+            expect(&lab.cluster, &format!("flow add s1 {flow}"), 0).await;
+            let mut is_lost = false;
+            while let Some(event) = watcher.next().await {
+                let revision = event["revision"].as_u64().unwrap();
+                assert!(revision > last, "{revision} after {last}");
+                last = revision;
+                for change in event["declared"].as_array().unwrap() {
+                    let objects = change["objects"].as_array().unwrap().iter();
+                    seen.extend(objects.map(|it| it["spec"].as_str().unwrap().to_owned()));
+                }
+                // Other events may come before the flow.
+                if !is_lost
+                    && seen
+                        .iter()
+                        .any(|it| *it == format!("priority={},tcp actions=drop", failure + 1))
+                {
+                    is_lost = true;
+                    lab.cluster.kill_at_once(node).unwrap();
+                }
+            }
+            assert!(is_lost, "the node went away before it told of the flow");
+            lab.cluster.kill(node).await.unwrap();
+            lab.cluster.run(node).unwrap();
+            lab.settled().await.unwrap();
+        }
+        let all: Vec<_> =
+            (1..=failures).map(|it| format!("priority={it},tcp actions=drop")).collect();
+        assert_eq!(seen, all);
+    }
 }

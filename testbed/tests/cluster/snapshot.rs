@@ -67,30 +67,6 @@ async fn a_cluster_that_is_gone_comes_back_from_a_file() {
     assert_eq!(lab.cluster.switch(dpid).await.unwrap().token, token);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_file_restores_nothing() {
-    let lab = start(1).await;
-    let backup = tempfile::tempdir().unwrap();
-    let file = backup.path().join("state.snapshot");
-    let path = file.to_str().unwrap();
-    lab.cluster.call(&["snapshot", "save", path]).await.unwrap();
-    let mut bytes = fs::read(&file).unwrap();
-    *bytes.last_mut().unwrap() ^= 1;
-    fs::write(&file, &bytes).unwrap();
-    for verb in ["verify", "restore"] {
-        let mut call = vec!["snapshot", verb, path];
-        let config = lab.cluster.configuration(1);
-        if verb == "restore" {
-            call.extend(["--config", config.to_str().unwrap()]);
-        }
-        let refused = lab.cluster.baton(&call).await.unwrap();
-        assert_eq!(refused.code, 1, "{refused}");
-        assert!(refused.stderr.contains("the state: its checksum does not match"), "{refused}");
-        assert!(refused.stderr.contains("nothing has changed"), "{refused}");
-    }
-    expect(&lab.cluster, "snapshot verify /nowhere", 3).await;
-}
-
 async fn restore(lab: &Lab, node: u64, file: &str, more: &[&str]) -> Call {
     let config = lab.cluster.configuration(node);
     let call = ["snapshot", "restore", file, "--config", config.to_str().unwrap()];
@@ -99,4 +75,33 @@ async fn restore(lab: &Lab, node: u64, file: &str, more: &[&str]) -> Call {
 
 fn old(lab: &Lab, node: u64) -> PathBuf {
     Path::new(&lab.cluster.data(node)).with_extension("old")
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn a_damaged_file_restores_nothing() {
+        let lab = start(1).await;
+        let backup = tempfile::tempdir().unwrap();
+        let file = backup.path().join("state.snapshot");
+        let path = file.to_str().unwrap();
+        lab.cluster.call(&["snapshot", "save", path]).await.unwrap();
+        let mut bytes = fs::read(&file).unwrap();
+        *bytes.last_mut().unwrap() ^= 1;
+        fs::write(&file, &bytes).unwrap();
+        for verb in ["verify", "restore"] {
+            let mut call = vec!["snapshot", verb, path];
+            let config = lab.cluster.configuration(1);
+            if verb == "restore" {
+                call.extend(["--config", config.to_str().unwrap()]);
+            }
+            let refused = lab.cluster.baton(&call).await.unwrap();
+            assert_eq!(refused.code, 1, "{refused}");
+            assert!(refused.stderr.contains("the state: its checksum does not match"), "{refused}");
+            assert!(refused.stderr.contains("nothing has changed"), "{refused}");
+        }
+        expect(&lab.cluster, "snapshot verify /nowhere", 3).await;
+    }
 }

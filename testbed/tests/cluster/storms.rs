@@ -11,22 +11,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn a_connection_storm_costs_sessions_nothing_and_keeps_no_switch_out() {
-    let outcome = storm(false, Ipv4Addr::LOCALHOST).await;
-    assert!(counted(&outcome, "crowded") > 0, "the half-open were too many: {outcome:?}");
-    // Each connection is counted, and told of once a second at most for each reason.
-    assert!(outcome.log_lines < 500, "{} lines", outcome.log_lines);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn a_storm_of_tls_handshakes_does_neither() {
-    let outcome = storm(true, Ipv4Addr::new(127, 0, 0, 66)).await;
-    assert!(counted(&outcome, "handshake") > 0, "they were never finished: {outcome:?}");
-}
-
 async fn storm(tls: bool, from: Ipv4Addr) -> Outcome {
     let plan = Plan {
         half_open: 2_000,
@@ -47,13 +31,6 @@ async fn storm(tls: bool, from: Ipv4Addr) -> Outcome {
 fn counted(outcome: &Outcome, reason: &str) -> u64 {
     let name = format!("refused_total{{port=\"openflow\",reason=\"{reason}\"}}");
     outcome.counted.get(&name).copied().unwrap_or_default()
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_byte_at_a_time_is_a_greeting_too() {
-    let lab = start(1).await;
-    timeout(LONG, greeted(lab.cluster.openflow(1), 1)).await.unwrap().unwrap();
 }
 
 const ECHO_XID: u8 = 7;
@@ -106,4 +83,35 @@ async fn echoes(stream: &mut TcpStream, flood: &[u8]) -> usize {
     let (written, echoes) = timeout(LONG, both).await.expect("all echoes");
     written.unwrap();
     echoes
+}
+
+mod timed {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "test-all: judges timing"]
+    async fn a_connection_storm_costs_sessions_nothing_and_keeps_no_switch_out() {
+        let outcome = storm(false, Ipv4Addr::LOCALHOST).await;
+        assert!(counted(&outcome, "crowded") > 0, "the half-open were too many: {outcome:?}");
+        // Each connection is counted, and told of once a second at most for each reason.
+        assert!(outcome.log_lines < 500, "{} lines", outcome.log_lines);
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: judges timing"]
+    async fn a_storm_of_tls_handshakes_does_neither() {
+        let outcome = storm(true, Ipv4Addr::new(127, 0, 0, 66)).await;
+        assert!(counted(&outcome, "handshake") > 0, "they were never finished: {outcome:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: slow"]
+    async fn a_byte_at_a_time_is_a_greeting_too() {
+        let lab = start(1).await;
+        timeout(LONG, greeted(lab.cluster.openflow(1), 1)).await.unwrap().unwrap();
+    }
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn a_certificate_grants_its_role_and_others_are_refused() {
     let lab = start_with(1, secured()).await;
     let (cluster, switch) = (&lab.cluster, &lab.switches[0]);

@@ -42,6 +42,7 @@ async fn apply(cluster: &Cluster, text: &str, options: &str) -> Call {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn flows_with_timeouts_expire_with_their_declarations() {
     let lab = start(1).await;
     let file = "switches:
@@ -54,96 +55,6 @@ async fn flows_with_timeouts_expire_with_their_declarations() {
     expect(&lab.cluster, "flow add s1 priority=3,tcp,hard_timeout=2,actions=drop", DONE).await;
     until_names(&lab.cluster, &["kept"]).await;
     until_priorities(&lab.switches[0], &[2]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: needs curl"]
-async fn timeouts_run_on_through_a_move_a_restart_of_the_switch_and_a_failover() {
-    let mut lab = start(1).await;
-    let script =
-        json!({ "dpid": 1, "priority": 1, "hard_timeout": 600, "match": { "in_port": 4 } });
-    let short = json!({ "dpid": 1, "priority": 2, "hard_timeout": 2, "match": { "in_port": 4 } });
-    for body in [script, short] {
-        let added = curl_text(&lab, 1, "/stats/flowentry/add", &["-d", &body.to_string()]).await;
-        assert_eq!(added.0, 200, "{added:?}");
-    }
-    let next = lab.another(lab.owner(&lab.switches[0]).await.unwrap());
-    place(&lab, &lab.switches[0], next).await;
-    let long = ["ofctl_rest priority=1,in_port=4"];
-    until_names(&lab.cluster, &long).await;
-
-    lab.switches[0].restart();
-    let [(_, rest)] = until_priorities(&lab.switches[0], &[1]).await[..] else { unreachable!() };
-    assert!((1..=598).contains(&rest), "{rest} s remain of 600, after the other flow's 2");
-    lab.settled().await.unwrap();
-
-    let change = |spec: &str| json!({ "kind": "flow", "spec": spec });
-    let flows = [
-        "priority=3,tcp,idle_timeout=2,actions=drop",
-        "priority=4,tcp,hard_timeout=2,actions=drop",
-    ];
-    let body = json!({ "changes": flows.map(change) }).to_string();
-    let arguments = ["-H", "content-type: application/json", "-d", &body];
-    let added = curl_text(&lab, 1, "/v1/switches/1/declared", &arguments).await;
-    assert_eq!(added.0, 200, "{added:?}");
-    lab.cluster.kill(lab.owner(&lab.switches[0]).await.unwrap()).await.unwrap();
-    until_names(&lab.cluster, &long).await;
-    assert_eq!(until_priorities(&lab.switches[0], &[1]).await, [(1, rest)]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: needs released programs"]
-async fn a_flow_that_release_0_2_stored_keeps_coming_back() {
-    let old = released::baton(released::SECOND).await.unwrap();
-    let new = beside_this_executable("baton").unwrap();
-    let options = Options { nodes: 1, baton: Some(old), ..long_leases() };
-    let mut lab = start_with(1, options).await;
-    until_status(&lab.cluster, "the second level", |status| status["level"] == 2).await;
-    let stored = "priority=1,tcp,hard_timeout=1,actions=drop";
-    expect(&lab.cluster, &format!("flow add s1 {stored}"), DONE).await;
-    lab.cluster.stop(1).await.unwrap();
-    lab.cluster.install(1, &new).unwrap();
-    lab.cluster.run(1).unwrap();
-    until_status(&lab.cluster, "the newest level", has_newest_level).await;
-
-    apply(&lab.cluster, &format!("switches: {{ s1: {{ flows: ['{stored}'] }} }}"), "").await;
-    expect(&lab.cluster, "flow add s1 priority=2,tcp,hard_timeout=2,actions=drop", DONE).await;
-    until_names(&lab.cluster, &["priority=1,tcp"]).await;
-    until_priorities(&lab.switches[0], &[1]).await;
-    assert!(export(&lab.cluster, &new).await.contains("permanent: true"));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn cookies_port_names_and_catch_alls_are_accepted_and_a_mistake_is_marked() {
-    let lab = start(1).await;
-    for (flow, warning) in [
-        ("priority=1,cookie=0x2a,arp,nw_proto=1,actions=flood", "the switch shows one of Baton's"),
-        ("priority=2,in_port=v1-eth1,actions=output:\"v1-eth2\"", ""),
-        ("priority=3,actions=normal", "discovery of links and hosts stop"),
-    ] {
-        let said = expect(&lab.cluster, &format!("flow add s1 {flow}"), DONE).await.stderr;
-        assert!(said.contains(warning) && said.is_empty() == warning.is_empty(), "{flow}: {said}");
-    }
-    until_priorities(&lab.switches[0], &[1, 2, 3]).await;
-    let named = openflow::ofctl::parse_flow("in_port=1,actions=output:2", &()).unwrap();
-    assert!(lab.switches[0].look(|switch| {
-        switch
-            .flows()
-            .iter()
-            .any(|it| it.fields == named.fields && it.instructions == named.instructions)
-    }));
-    until_status(&lab.cluster, "a note", |it| it["notes"].to_string().contains("every packet"))
-        .await;
-    expect(&lab.cluster, "flow delete s1 in_port=v1-eth1,priority=2", DONE).await;
-    until_priorities(&lab.switches[0], &[1, 3]).await;
-
-    for (flow, marks, why) in [
-        ("tcp,tp_dts=1,actions=drop", "    ^^^^^^", "did you mean tp_dst?"),
-        ("ip,actions=output:v1-eth99", "                  ^^^^^^^^", "has v1-eth1, v1-eth2"),
-    ] {
-        let said = expect(&lab.cluster, &format!("flow add s1 {flow}"), USAGE).await.stderr;
-        assert!(said.contains(why) && said.contains(&format!("\n  {flow}\n  {marks}\n")), "{said}");
-    }
 }
 
 /// Returns what `baton export` prints without options.
@@ -224,4 +135,112 @@ async fn an_export_changes_nothing_in_its_cluster_and_gives_an_empty_one_the_sam
     let empty = start_cluster(options()).await;
     apply(&empty, &file, "").await;
     assert_eq!(state(&empty).await, declared);
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: needs curl"]
+    async fn timeouts_run_on_through_a_move_a_restart_of_the_switch_and_a_failover() {
+        let mut lab = start(1).await;
+        let script =
+            json!({ "dpid": 1, "priority": 1, "hard_timeout": 600, "match": { "in_port": 4 } });
+        let short =
+            json!({ "dpid": 1, "priority": 2, "hard_timeout": 2, "match": { "in_port": 4 } });
+        for body in [script, short] {
+            let added =
+                curl_text(&lab, 1, "/stats/flowentry/add", &["-d", &body.to_string()]).await;
+            assert_eq!(added.0, 200, "{added:?}");
+        }
+        let next = lab.another(lab.owner(&lab.switches[0]).await.unwrap());
+        place(&lab, &lab.switches[0], next).await;
+        let long = ["ofctl_rest priority=1,in_port=4"];
+        until_names(&lab.cluster, &long).await;
+
+        lab.switches[0].restart();
+        let [(_, rest)] = until_priorities(&lab.switches[0], &[1]).await[..] else {
+            unreachable!()
+        };
+        assert!((1..=598).contains(&rest), "{rest} s remain of 600, after the other flow's 2");
+        lab.settled().await.unwrap();
+
+        let change = |spec: &str| json!({ "kind": "flow", "spec": spec });
+        let flows = [
+            "priority=3,tcp,idle_timeout=2,actions=drop",
+            "priority=4,tcp,hard_timeout=2,actions=drop",
+        ];
+        let body = json!({ "changes": flows.map(change) }).to_string();
+        let arguments = ["-H", "content-type: application/json", "-d", &body];
+        let added = curl_text(&lab, 1, "/v1/switches/1/declared", &arguments).await;
+        assert_eq!(added.0, 200, "{added:?}");
+        lab.cluster.kill(lab.owner(&lab.switches[0]).await.unwrap()).await.unwrap();
+        until_names(&lab.cluster, &long).await;
+        assert_eq!(until_priorities(&lab.switches[0], &[1]).await, [(1, rest)]);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: needs released programs"]
+    async fn a_flow_that_release_0_2_stored_keeps_coming_back() {
+        let old = released::baton(released::SECOND).await.unwrap();
+        let new = beside_this_executable("baton").unwrap();
+        let options = Options { nodes: 1, baton: Some(old), ..long_leases() };
+        let mut lab = start_with(1, options).await;
+        until_status(&lab.cluster, "the second level", |status| status["level"] == 2).await;
+        let stored = "priority=1,tcp,hard_timeout=1,actions=drop";
+        expect(&lab.cluster, &format!("flow add s1 {stored}"), DONE).await;
+        lab.cluster.stop(1).await.unwrap();
+        lab.cluster.install(1, &new).unwrap();
+        lab.cluster.run(1).unwrap();
+        until_status(&lab.cluster, "the newest level", has_newest_level).await;
+
+        apply(&lab.cluster, &format!("switches: {{ s1: {{ flows: ['{stored}'] }} }}"), "").await;
+        expect(&lab.cluster, "flow add s1 priority=2,tcp,hard_timeout=2,actions=drop", DONE).await;
+        until_names(&lab.cluster, &["priority=1,tcp"]).await;
+        until_priorities(&lab.switches[0], &[1]).await;
+        assert!(export(&lab.cluster, &new).await.contains("permanent: true"));
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: starts real nodes"]
+    async fn cookies_port_names_and_catch_alls_are_accepted_and_a_mistake_is_marked() {
+        let lab = start(1).await;
+        for (flow, warning) in [
+            (
+                "priority=1,cookie=0x2a,arp,nw_proto=1,actions=flood",
+                "the switch shows one of Baton's",
+            ),
+            ("priority=2,in_port=v1-eth1,actions=output:\"v1-eth2\"", ""),
+            ("priority=3,actions=normal", "discovery of links and hosts stop"),
+        ] {
+            let said = expect(&lab.cluster, &format!("flow add s1 {flow}"), DONE).await.stderr;
+            assert!(
+                said.contains(warning) && said.is_empty() == warning.is_empty(),
+                "{flow}: {said}"
+            );
+        }
+        until_priorities(&lab.switches[0], &[1, 2, 3]).await;
+        let named = openflow::ofctl::parse_flow("in_port=1,actions=output:2", &()).unwrap();
+        assert!(lab.switches[0].look(|switch| {
+            switch
+                .flows()
+                .iter()
+                .any(|it| it.fields == named.fields && it.instructions == named.instructions)
+        }));
+        until_status(&lab.cluster, "a note", |it| it["notes"].to_string().contains("every packet"))
+            .await;
+        expect(&lab.cluster, "flow delete s1 in_port=v1-eth1,priority=2", DONE).await;
+        until_priorities(&lab.switches[0], &[1, 3]).await;
+
+        for (flow, marks, why) in [
+            ("tcp,tp_dts=1,actions=drop", "    ^^^^^^", "did you mean tp_dst?"),
+            ("ip,actions=output:v1-eth99", "                  ^^^^^^^^", "has v1-eth1, v1-eth2"),
+        ] {
+            let said = expect(&lab.cluster, &format!("flow add s1 {flow}"), USAGE).await.stderr;
+            assert!(
+                said.contains(why) && said.contains(&format!("\n  {flow}\n  {marks}\n")),
+                "{said}"
+            );
+        }
+    }
 }
