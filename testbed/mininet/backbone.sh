@@ -2,9 +2,6 @@
 # The example `backbone` with virtual switches and with Open vSwitch: the median migration times agree within 20 %, with each other
 # and with the sum of hops and commits, and no packet-in is lost. An unoptimised build adds about 25 ms to that sum, and gets 35 %.
 #
-# With --short it has less load, and the nodes are further apart. The bounds are the same. docs/experiments.md says of the sum: "The rest
-# of the measured time is processing, disks and queues", and longer delays keep a slow machine's share of it small.
-#
 # scenario(long, alone, tls)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
@@ -12,10 +9,6 @@ set -euo pipefail
 cd "$(mktemp -d)"
 
 "$BATON" experiment example backbone >backbone.yaml
-if [ "${1-}" = --short ]; then
-    sed -i 's/rate: 300/rate: 50/; s/^duration: .*/duration: 8s/' backbone.yaml
-    echo "delays: [{ from: nodes, to: nodes, delay: 35ms }]" >>backbone.yaml
-fi
 "$BATON" experiment run backbone.yaml -o json >virtual.json
 "$BATON" experiment run backbone.yaml --mininet -o json >real.json
 jq -sce 'map(.cases[0] | {median_ms: .total.p50_ms, predicted_ms: .predicted_p50_ms, migrations, packet_ins, lost, repeated})' virtual.json real.json | tee both.json
