@@ -72,6 +72,7 @@ def crash(net, mode, times, rng):
         else:
             kill(cluster, [victim])
         until_down(cluster, victim)
+        until_replaced(cluster, victim)
         if number % 2:
             cluster.processes[victim].send_signal(signal.SIGCONT)
         else:
@@ -91,6 +92,13 @@ def until_down(cluster, victim):
     other = victim % 3 + 1
     nodes = lambda: (cluster.call("node", "list", "--stale", "--admin", f"127.0.0.1:{cluster.ports[other - 1]['admin']}")[1] or {}).get("nodes", [])
     wait_until(f"node {victim} to be down", lambda: any(it["id"] == victim and it["state"] == "down" for it in nodes()))
+
+
+def until_replaced(cluster, victim):
+    """An owner that returns replays its standbys' copies, so the counts alone do not show a take-over."""
+    admin = f"127.0.0.1:{cluster.ports[victim % 3]['admin']}"
+    switches = lambda: (cluster.call("switch", "list", "--stale", "--admin", admin)[1] or {}).get("switches", [])
+    wait_until("another owner", lambda: any(it["owner"] not in (None, victim) for it in switches()))
 
 
 def until_in_force(cluster, mode):
