@@ -59,7 +59,8 @@ def tables(is_short):
         versions = [{"a": [*others, "10.0.10.1"], "b": others}, {"a": others, "b": [*others, "10.0.20.2"]}]
         net.declare(sets=versions[1], rules=rules, stateful=True, default="deny")
         with Stream(net["h1"], net["h2"], "10.0.20.2", 7000, 0.001) as denied, Stream(net["h1"], net["h2"], "10.0.20.2", 6000) as allowed:
-            for number, table in enumerate((220, 242, 243, 250) if is_short else range(214, 254)):
+            # A gap would be brief, and one round can miss it.
+            for number, table in enumerate(4 * (220, 242, 243, 250) if is_short else range(214, 254)):
                 is_there = lambda table=table: "cookie=0xba01" in ofctl("dump-flows", "s1", f"table={table}")
                 net.cluster.ask("flow", "add", "s1", f"table={table},priority=5,ip,nw_dst=192.0.2.1,actions=drop", "--name", "mine")
                 wait_until("the flow", is_there)
