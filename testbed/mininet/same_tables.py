@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Random sites get the same flows, groups and meters as with the last release, and an upgrade rewrites none of them.
 
-    sudo python3 testbed/mininet/same_tables.py [--first SEED] [--sites 20] [--release COMMIT]
+    sudo python3 testbed/mininet/same_tables.py [SEED...] [--first SEED] [--sites 20] [--release COMMIT]
 
 The release sets a site up, and is upgraded node by node, while its switches move between the releases in both directions.
 Then the switches lose everything, and the new nodes fill them again.
@@ -9,7 +9,8 @@ From release 0.4, the rise to level 5 changes flows: it adds some, and gives tho
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, waits): --first 3 --sites 2
+# At site 4, the removal of a middlebox changes the flows of the rules. Site 26 has several paths.
+# scenario(short, waits): 4 26
 # scenario(long, waits)
 # scenario(long, waits): --release b72aab77
 
@@ -47,6 +48,7 @@ OF_FIFTH_LEVEL = re.compile(r"bundle_load\(symmetric_l3,|table=0,.*dl_dst=03:ba:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("seeds", nargs="*", type=int, metavar="SEED", help="in place of --first and --sites")
     parser.add_argument("--first", type=int, default=1)
     parser.add_argument("--sites", type=int, default=20)
     parser.add_argument("--release", choices=(RELEASE, RELEASE_0_4), default=RELEASE)
@@ -55,7 +57,7 @@ def main() -> None:
     Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
     newest, counts = find_baton(), Counter()
     os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", options.release], text=True).strip()
-    for seed in range(options.first, options.first + options.sites):
+    for seed in options.seeds or range(options.first, options.first + options.sites):
         with running_cluster(3, LONG_LEASES) as cluster:
             trial = Trial(random.Random(seed), cluster, Counter())
             try:
