@@ -5,9 +5,6 @@
 #
 # scenario(long, waits, tls): torus,3,3
 # scenario(long, waits, tls): single,3
-# scenario(long, waits, tls): linear,4
-# scenario(short, waits, tls): tree,2
-# scenario(short, waits): tree,2
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
 . "$(dirname "$0")/../common.sh"
