@@ -16,7 +16,7 @@ from harness import LONG_LEASES, Clos, Line, Net, Ping, lost, ofctl, set_link, s
 BRIDGE = "plain"
 
 
-# scenario(long, waits, tls)
+# scenario(short, waits, tls)
 def try_plain_bridge():
     """A plain bridge closes a loop: one port serves it, the other is blocked, and an alarm says so."""
     with Net(Line(), LONG_LEASES) as net:
