@@ -8,6 +8,7 @@
 Every second owner also leads the log. Ends with one JSON object; exits 0 if no frame was lost, and none came twice with `exactly-once`.
 """
 
+# scenario(short, alone): killed cut-off refused --times 2
 # scenario(long, alone): killed frozen lost cut-off refused --times 100
 # scenario(long, alone): restarted --times 12 --busy 25
 # scenario(long, alone): --busy 2 --calm-s 600
