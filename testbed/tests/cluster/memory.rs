@@ -6,12 +6,6 @@ use std::{env, fs};
 use testbed::bench::load::{self, Mode, Plan, Shape};
 use testbed::harness::cluster::beside_this_executable;
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_flood_stays_within_the_budget_and_its_memory_returns() {
-    flood(20, 6, LONG_LEASES).await;
-}
-
 /// Floods a node whose process may have 512 MiB. Each backlog alone has room for 48 MiB. `BATON` may name an optimised program.
 async fn flood(switches: usize, seconds: u64, timing: &str) {
     // With more answers, an unoptimised node on a busy machine would read too little to fill its budget.
@@ -73,6 +67,12 @@ async fn flood(switches: usize, seconds: u64, timing: &str) {
 
 mod long {
     use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "long: needs idle processors"]
+    async fn a_flood_stays_within_the_budget_and_its_memory_returns() {
+        flood(20, 6, LONG_LEASES).await;
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "long: a minute's flood"]
