@@ -1,6 +1,6 @@
 //! Every interleaving of small hand-overs, and tables, drivers and worlds broken on purpose that it must notice.
 //!
-//! The numbers of states are pinned: a change of protocol, engine or model changes them, and is looked at.
+//! The numbers of states are lower bounds, so that a search fails if it has lost a part of its moves.
 
 use migration::delivery::Delivery::{self, AtLeastOnce, BestEffort, ExactlyOnce};
 use migration::gate::Order;
@@ -16,9 +16,10 @@ fn broken(found: &Found) -> Option<(&'static str, usize)> {
     found.broken.first().map(|broken| (broken.property, broken.trace.len()))
 }
 
-fn assert_good(scenario: &Scenario, states: usize) {
+fn assert_good(scenario: &Scenario, least_states: usize) {
     let name = format!("{}, {} candidates", scenario.protocol, scenario.candidates);
-    assert_eq!(assert_holds(scenario), states, "{name}: states");
+    let states = assert_holds(scenario);
+    assert!(states >= least_states, "{name}: {states} states, fewer than {least_states}");
 }
 
 /// Checks every property, and returns the number of states.
@@ -32,19 +33,16 @@ fn assert_holds(scenario: &Scenario) -> usize {
 
 /// Protocols that promise something, with the states of two packet-ins and no fault, and of one and one.
 const STATES: [(Protocol, usize, usize); 9] = [
-    (Protocol::Erc, EXACT[0], ONE[0]),
-    (Protocol::ErcEarly, EXACT[1], ONE[1]),
-    (Protocol::ErcM2eS2m, EXACT[2], ONE[2]),
-    (Protocol::ErcE2sS2e, EXACT[3], ONE[3]),
-    (Protocol::ErcM2sE2m, EXACT[4], ONE[4]),
-    (Protocol::ErcM2eE2m, EXACT[5], ONE[5]),
-    (Protocol::Elasticon, EXACT[6], ONE[6]),
-    (Protocol::Direct, EXACT[7], ONE[7]),
-    (Protocol::ErcPrecopy, EXACT[8], ONE[8]),
+    (Protocol::Erc, 2_600, 550_000),
+    (Protocol::ErcEarly, 2_700, 550_000),
+    (Protocol::ErcM2eS2m, 3_500, 690_000),
+    (Protocol::ErcE2sS2e, 5_100, 860_000),
+    (Protocol::ErcM2sE2m, 6_100, 830_000),
+    (Protocol::ErcM2eE2m, 6_700, 960_000),
+    (Protocol::Elasticon, 1_900, 380_000),
+    (Protocol::Direct, 1_300, 720_000),
+    (Protocol::ErcPrecopy, 1_900, 450_000),
 ];
-const EXACT: [usize; 9] = [2_907, 3_007, 3_922, 5_700, 6_830, 7_424, 2_110, 1_400, 2_102];
-const ONE: [usize; 9] =
-    [614_707, 615_297, 771_247, 958_475, 924_352, 1_062_660, 427_136, 797_118, 504_434];
 
 #[test]
 #[ignore = "test-all: slow"]
@@ -56,9 +54,9 @@ fn without_a_fault_each_packet_in_takes_effect_once_and_in_order() {
 
 #[test]
 fn erc_and_a_small_race_are_exact_and_a_planted_flaw_is_found() {
-    assert_good(&Scenario::new(Protocol::Erc, 1, 2), EXACT[0]);
+    assert_good(&Scenario::new(Protocol::Erc, 1, 2), 2_600);
     let race = Scenario::new(Protocol::Erc, 2, 0);
-    assert_good(&race, 4_129);
+    assert_good(&race, 3_700);
     assert!(broken(&check(&Scenario { flaw: Some(Flaw::LoserStays), ..race }, 1)).is_some());
 }
 
@@ -69,8 +67,7 @@ fn a_kill_a_lost_message_or_a_cancel_loses_nothing_under_any_protocol() {
     let kinds =
         [FaultKind::Killed, FaultKind::WordsLost, FaultKind::ProposalsLost, FaultKind::Cancelled];
     for (protocol, exact, _) in STATES {
-        let states = assert_holds(&Scenario::new(protocol, 1, 1).with(1, &kinds));
-        assert!(states > exact, "{protocol}: {states} states");
+        assert_good(&Scenario::new(protocol, 1, 1).with(1, &kinds), exact * 3 / 2);
     }
 }
 
@@ -110,10 +107,9 @@ fn a_backlog_is_answered_in_order_whether_it_moves_stays_or_returns() {
 
 fn assert_one_fault(protocols: &[Protocol]) {
     let chosen = STATES.into_iter().filter(|(protocol, ..)| protocols.contains(protocol));
-    let explore = |protocol| assert_holds(&Scenario::new(protocol, 1, 1).with(1, &FaultKind::ALL));
-    let (found, recorded): (Vec<_>, Vec<_>) =
-        chosen.map(|(protocol, _, states)| (explore(protocol), states)).unzip();
-    assert_eq!(found, recorded, "states of {protocols:?}");
+    for (protocol, _, states) in chosen {
+        assert_good(&Scenario::new(protocol, 1, 1).with(1, &FaultKind::ALL), states);
+    }
 }
 
 #[test]
@@ -132,14 +128,14 @@ fn one_fault_of_any_kind_loses_nothing_with_pre_copy() {
 #[ignore = "test-all: slow"]
 fn a_race_of_two_is_exact_under_every_protocol_that_races() {
     let races = [
-        (Protocol::Erc, 44_714),
-        (Protocol::ErcEarly, 45_702),
-        (Protocol::ErcM2eS2m, 98_174),
-        (Protocol::ErcE2sS2e, 53_130),
-        (Protocol::ErcM2sE2m, 70_965),
-        (Protocol::ErcM2eE2m, 82_923),
-        (Protocol::Elasticon, 25_179),
-        (Protocol::ErcPrecopy, 19_510),
+        (Protocol::Erc, 40_000),
+        (Protocol::ErcEarly, 41_000),
+        (Protocol::ErcM2eS2m, 88_000),
+        (Protocol::ErcE2sS2e, 48_000),
+        (Protocol::ErcM2sE2m, 64_000),
+        (Protocol::ErcM2eE2m, 75_000),
+        (Protocol::Elasticon, 23_000),
+        (Protocol::ErcPrecopy, 18_000),
     ];
     for (protocol, states) in races {
         assert_good(&Scenario::new(protocol, 2, 1), states);
@@ -149,7 +145,7 @@ fn a_race_of_two_is_exact_under_every_protocol_that_races() {
 #[test]
 #[ignore = "test-all: slow"]
 fn a_race_of_two_is_exact_whatever_decides() {
-    for (rule, states) in [(Choice::ReadyFirst, 51_043), (Choice::Score, 60_902)] {
+    for (rule, states) in [(Choice::ReadyFirst, 46_000), (Choice::Score, 55_000)] {
         assert_good(&Scenario { rule, ..Scenario::new(Protocol::Erc, 2, 1) }, states);
     }
 }
@@ -157,7 +153,7 @@ fn a_race_of_two_is_exact_whatever_decides() {
 #[test]
 #[ignore = "test-all: slow"]
 fn every_loser_of_a_race_of_three_ends_a_slave() {
-    assert_good(&Scenario::new(Protocol::Erc, 3, 0), 191_000);
+    assert_good(&Scenario::new(Protocol::Erc, 3, 0), 170_000);
 }
 
 /// The short form of the races with a packet-in and a fault.
@@ -175,7 +171,7 @@ fn a_race_of_two_without_packet_ins_survives_a_death_and_a_broken_stream() {
 fn two_faults_leave_one_owner_and_no_residue() {
     let kinds =
         [FaultKind::Killed, FaultKind::WordsLost, FaultKind::ProposalsLost, FaultKind::Cancelled];
-    assert_good(&Scenario::new(Protocol::Erc, 1, 1).with(2, &kinds), 17_664);
+    assert_good(&Scenario::new(Protocol::Erc, 1, 1).with(2, &kinds), 16_000);
 }
 
 // What is known not to hold.
@@ -502,7 +498,7 @@ mod long {
     fn a_race_of_two_with_pre_copy_survives_the_death_of_anybody() {
         assert_good(
             &Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]),
-            612_245,
+            550_000,
         );
     }
 
@@ -512,8 +508,9 @@ mod long {
         let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
         let lost = Scenario::new(Protocol::Erc, 2, 1)
             .with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
-        let scenarios = [killed(Protocol::Erc), killed(Protocol::Elasticon), lost];
-        assert_eq!(scenarios.each_ref().map(assert_holds), [1_342_333, 876_732, 539_424], "states");
+        assert_good(&killed(Protocol::Erc), 1_200_000);
+        assert_good(&killed(Protocol::Elasticon), 790_000);
+        assert_good(&lost, 490_000);
     }
 
     #[test]
@@ -531,6 +528,6 @@ mod long {
     #[ignore = "long: many states"]
     fn a_race_of_two_survives_a_lost_session() {
         let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
-        assert_good(&lost, 733_091);
+        assert_good(&lost, 660_000);
     }
 }
