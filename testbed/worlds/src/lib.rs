@@ -13,6 +13,7 @@ pub mod crashes;
 pub mod flood;
 mod keyless;
 pub mod model;
+mod shared;
 pub mod sim;
 
 pub use vswitch::{seeded, traffic as numbered};

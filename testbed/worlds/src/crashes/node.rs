@@ -2,6 +2,7 @@
 
 use crate::answering::Answering;
 use crate::keyless::keyring;
+use crate::shared::Shared;
 use bytes::Bytes;
 use migration::NodeId;
 use migration::gate::Limit;
@@ -10,7 +11,7 @@ use migration::seat::{Excess, HandOver, Io, SeatEvent, Settings, SwitchStatus, T
 use network::{AppEvent, Keyring, Signer, Station, Topology};
 use openflow::{Dpid, Frame, Hello, Message, TableId, Version, Xid};
 use std::collections::{BTreeMap, VecDeque};
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,8 +23,8 @@ const VERSION: Version = Version::V1_4;
 
 #[derive(Clone, Debug)]
 pub(super) struct Node {
-    /// The seat while the node lives, and a digest of all of it.
-    seat: Option<(Arc<Seat>, u64)>,
+    /// The seat while the node lives.
+    seat: Option<Shared<Seat>>,
     pub(super) io: Driver,
     pub(super) unread: VecDeque<Frame>,
 }
@@ -52,7 +53,7 @@ impl Node {
         let settings =
             Settings { held: HELD, table: TableId(0), may_meter: false, has_guest: false };
         let seat = Seat::new(&mut io, crate::flood::switch(VERSION), Answering, settings);
-        Self { seat: Some((Arc::new(seat), 0)), io, unread: VecDeque::new() }
+        Self { seat: Some(Shared::new(seat)), io, unread: VecDeque::new() }
     }
 
     pub(super) fn is_alive(&self) -> bool {
@@ -72,14 +73,11 @@ impl Node {
         &mut self,
         call: impl FnOnce(&mut Seat, &mut Driver),
     ) -> Vec<(NodeId, HandOver)> {
-        if let Some((seat, digest)) = &mut self.seat {
-            call(Arc::make_mut(seat), &mut self.io);
+        if let Some(seat) = &mut self.seat {
+            call(seat, &mut self.io);
             while std::mem::take(&mut self.io.is_nudged) {
-                Arc::make_mut(seat).follow_log(&mut self.io);
+                seat.follow_log(&mut self.io);
             }
-            let mut hasher = DefaultHasher::new();
-            format!("{seat:?}").hash(&mut hasher);
-            *digest = hasher.finish();
         }
         std::mem::take(&mut self.io.words)
     }
@@ -87,7 +85,8 @@ impl Node {
     fn key(&self) -> impl Eq + Hash {
         let Driver { to_switch, has_gap, has_replayed, last_xid, .. } = &self.io;
         (
-            self.seat.as_ref().map(|(_, digest)| digest),
+            // `Seat::state_key` leaves out the copies and the checkpoints.
+            self.seat.as_ref().map(|seat| seat.digest(|seat| format!("{seat:?}"))),
             (self.io.awaits_log, self.io.log.owner_of(SWITCH)),
             &self.unread,
             &self.io.proposals,

@@ -4,6 +4,7 @@ use super::driver::{Driver, DriverState};
 use super::log::SWITCH;
 use super::switch::Effect;
 use crate::answering::Answering;
+use crate::shared::Shared;
 use bytes::Bytes;
 use migration::engine::{self, Engine, Side, Terms};
 use migration::gate::{Limit, Mode};
@@ -41,7 +42,7 @@ pub(crate) struct Node {
     pub(crate) waited: bool,
     pub(crate) kept: DriverState,
     /// Its place at the switch, while it has a session.
-    seat: Option<Seat<Answering>>,
+    seat: Option<Shared<Seat<Answering>>>,
     /// Stands for all of the above where nodes are compared; none while the node changes.
     pub(crate) digest: Option<u64>,
 }
@@ -231,12 +232,12 @@ impl Node {
 
     /// Returns what becomes of the next packet-in.
     pub(crate) fn mode(&self) -> Mode {
-        self.seat.as_ref().map_or(Mode::Discard, Seat::mode)
+        self.seat.as_deref().map_or(Mode::Discard, Seat::mode)
     }
 
     /// Returns how many packet-ins it holds back.
     pub(crate) fn held(&self) -> usize {
-        self.seat.as_ref().map_or(0, Seat::held)
+        self.seat.as_deref().map_or(0, Seat::held)
     }
 
     /// Returns what it is in the migration, if it has a part in it.
@@ -312,7 +313,7 @@ impl Node {
         let settings =
             Settings { held: HELD, table: TableId(0), may_meter: false, has_guest: false };
         let mut driver = Driver::new(&mut self.kept, setting);
-        self.seat = Some(Seat::new(&mut driver, info, Answering, settings));
+        self.seat = Some(Shared::new(Seat::new(&mut driver, info, Answering, settings)));
         let mut outputs = driver.outputs;
         // It is known to tell who loses a role.
         let desc = Desc { hw_desc: "Open vSwitch".into(), ..Desc::default() };
@@ -491,7 +492,7 @@ impl Node {
         self.kept.rest(&self.replies);
         let mut hasher = DefaultHasher::new();
         let flags = [self.alive, self.broke, self.removed, self.took_over, self.waited];
-        let seat = self.seat.as_ref().map(Seat::state_key);
+        let seat = self.seat.as_ref().map(|seat| seat.digest(Seat::state_key));
         (self.me, flags, self.read, &self.replies, self.retries, &self.kept, seat)
             .hash(&mut hasher);
         self.digest = Some(hasher.finish());
