@@ -11,9 +11,10 @@ use worlds::sim::{self, Fault, Scenario};
 
 /// Makes a short test and a ten times longer one from each of these functions.
 macro_rules! short_and_full {
-    ($($test:ident,)*) => {$(
+    ($($(#[$tier:meta])? $test:ident,)*) => {$(
         mod $test {
             #[test]
+            $(#[$tier])?
             fn short() { super::$test(1) }
 
             #[test]
@@ -24,15 +25,19 @@ macro_rules! short_and_full {
 }
 
 short_and_full! {
+    #[ignore = "test-all: slow"]
     one_broken_connection_or_kill_loses_nothing,
     what_a_low_limit_loses_is_reported,
     a_seed_decides_everything,
     without_a_fault_each_packet_in_is_answered_once_and_in_order,
+    #[ignore = "test-all: slow"]
     with_faults_everything_ends_and_no_node_drops_what_it_received,
     a_barrier_that_is_late_or_refused_doubles_nothing,
+    #[ignore = "test-all: slow"]
     more_faults_at_once_lose_only_what_no_node_has,
     naive_loses_under_load_and_the_simulator_sees_it,
     a_changing_timing_never_allows_two_writers,
+    #[ignore = "test-all: slow"]
     with_copies_a_crash_loses_nothing_and_with_bundles_repeats_nothing,
 }
 

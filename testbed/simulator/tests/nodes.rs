@@ -22,6 +22,7 @@ fn json(arguments: &str) -> Value {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_seed_decides_every_packet() {
     let run = |seed| json(&format!("run --episodes=1 --only=kill,race --seed={seed}"));
     let (first, again, other) = (run(1), run(1), run(2));
@@ -30,6 +31,7 @@ fn a_seed_decides_every_packet() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_few_seeds_keep_the_promises() {
     let summary = simulator("campaign --seed=3 --runs=4 --episodes=2 --no-reduce");
     for command in ["NodesDown", "Finish", "Enrol", "SetApp"] {
@@ -74,11 +76,13 @@ fn runs_issue_every_command_of_the_log() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_source_that_is_cut_off_from_its_switch_does_not_hold_up_the_winner() {
     simulator("run --episodes=1 --only=move,race,cut-switches --seed=3130");
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_replay_waits_for_the_probes_after_all_nodes_have_restarted() {
     simulator(
         "run --episodes=1 --only=move,race,reset,restart,kill,cut-switches,one-way --seed=4264",
@@ -86,32 +90,20 @@ fn a_replay_waits_for_the_probes_after_all_nodes_have_restarted() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_node_keeps_its_switches_if_it_loses_the_first_packets_of_a_new_connection() {
     assert!(simulator("script lost-syn").starts_with("passed"));
     simulator("run --episodes=3 --skip=3,4,5,6 --seed=981200");
 }
 
 #[test]
-fn a_stalled_node_does_not_take_a_reset_for_a_refusal() {
-    assert!(simulator("script early-reset").starts_with("passed"));
-}
-
-#[test]
-fn a_suspicion_ends_with_the_refusals() {
-    assert!(simulator("script brief-firewall").starts_with("passed"));
-}
-
-#[test]
-fn a_busy_log_interrupts_no_lease_of_a_distant_follower() {
-    assert!(simulator("script busy-log").starts_with("passed"));
-}
-
-#[test]
+#[ignore = "test-all: slow"]
 fn a_node_behind_a_firewall_takes_no_switch_from_the_majority() {
     simulator("run --episodes=1 --only=reject --seed=20");
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_node_gets_leases_again_after_a_verdict_that_committed_late() {
     simulator("run --episodes=1 --only=reject --seed=79");
 }
@@ -141,6 +133,7 @@ fn the_winner_of_a_direct_move_awaits_no_invitation_in_a_new_session() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn ranked_candidates_avoid_a_node_with_bursts() {
     let (ranked, random) = (json("ranking"), json("ranking --random"));
     let us = |waited: &Value, name| waited[name].as_f64().unwrap();
@@ -150,91 +143,49 @@ fn ranked_candidates_avoid_a_node_with_bursts() {
     assert!(3.0 * tail(&ranked) < 2.0 * tail(&random), "{ranked} {random}");
 }
 
-#[test]
-fn a_flood_is_shed_to_the_packet_in_and_others_are_answered() {
-    assert!(simulator("script flood").starts_with("passed"));
+/// Makes a test from each script.
+macro_rules! scripts {
+    ($($(#[$tier:meta])? $test:ident: $script:literal,)*) => {$(
+        #[test]
+        $(#[$tier])?
+        fn $test() {
+            assert!(simulator(concat!("script ", $script)).starts_with("passed"));
+        }
+    )*};
 }
 
-#[test]
-fn a_flooding_switch_is_handed_over_and_nothing_is_lost_uncounted() {
-    assert!(simulator("script moved-flood").starts_with("passed"));
-}
-
-#[test]
-fn an_isolated_owner_falls_silent_within_its_lease_and_takes_nothing_back() {
-    assert!(simulator("script isolated-owner").starts_with("passed"));
-}
-
-#[test]
-fn leases_return_right_after_an_election() {
-    assert!(simulator("script frozen-leader").starts_with("passed"));
-}
-
-#[test]
-fn a_killed_leader_is_replaced_without_a_pause() {
-    assert!(simulator("script killed-leader").starts_with("passed"));
-}
-
-#[test]
-fn a_lapse_of_the_lease_does_not_end_the_wait_for_the_probes() {
-    assert!(simulator("script lapse-in-probes").starts_with("passed"));
-}
-
-#[test]
-fn a_slow_move_does_not_end_the_wait_for_the_probes() {
-    assert!(simulator("script move-in-probes").starts_with("passed"));
-}
-
-#[test]
-fn a_move_commits_right_after_an_election() {
-    assert!(simulator("script frozen-commit").starts_with("passed"));
-}
-
-#[test]
-fn a_cold_start_does_not_wait_long_for_an_owner_that_is_cut_off() {
-    assert!(simulator("script cold-start").starts_with("passed"));
-}
-
-#[test]
-fn new_standbys_notice_an_owner_that_is_cut_off() {
-    assert!(simulator("script new-standbys").starts_with("passed"));
-}
-
-#[test]
-fn a_node_that_stalls_is_no_candidate() {
-    assert!(simulator("script stalling-node").starts_with("passed"));
-}
-
-#[test]
-fn too_much_to_hold_back_aborts_and_the_source_goes_on() {
-    assert!(simulator("script full-gate").starts_with("passed"));
-}
-
-#[test]
-fn a_reset_between_the_parties_hardly_delays_a_move() {
-    assert!(simulator("script reset-move").starts_with("passed"));
-}
-
-#[test]
-fn a_winner_does_not_wait_long_for_a_source_that_cannot_reach_it() {
-    assert!(simulator("script cut-off-source").starts_with("passed"));
-}
-
-#[test]
-fn a_lost_invitation_repeats_no_answer() {
-    assert!(simulator("script lost-invitation").starts_with("passed"));
-}
-
-#[test]
-#[ignore = "test-all: slow"]
-fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
-    assert!(simulator("script large-drain").starts_with("passed"));
-}
-
-#[test]
-#[ignore = "test-all: slow"]
-fn one_guest_decides_through_moves_and_failures() {
-    assert!(simulator("script one-guest").starts_with("passed"));
+scripts! {
+    a_stalled_node_does_not_take_a_reset_for_a_refusal: "early-reset",
+    a_suspicion_ends_with_the_refusals: "brief-firewall",
+    an_isolated_owner_falls_silent_within_its_lease_and_takes_nothing_back: "isolated-owner",
+    leases_return_right_after_an_election: "frozen-leader",
+    a_killed_leader_is_replaced_without_a_pause: "killed-leader",
+    a_move_commits_right_after_an_election: "frozen-commit",
+    new_standbys_notice_an_owner_that_is_cut_off: "new-standbys",
+    too_much_to_hold_back_aborts_and_the_source_goes_on: "full-gate",
+    a_winner_does_not_wait_long_for_a_source_that_cannot_reach_it: "cut-off-source",
+    #[ignore = "test-all: slow"]
+    a_busy_log_interrupts_no_lease_of_a_distant_follower: "busy-log",
+    #[ignore = "test-all: slow"]
+    a_flood_is_shed_to_the_packet_in_and_others_are_answered: "flood",
+    #[ignore = "test-all: slow"]
+    a_flooding_switch_is_handed_over_and_nothing_is_lost_uncounted: "moved-flood",
+    #[ignore = "test-all: slow"]
+    a_lapse_of_the_lease_does_not_end_the_wait_for_the_probes: "lapse-in-probes",
+    #[ignore = "test-all: slow"]
+    a_slow_move_does_not_end_the_wait_for_the_probes: "move-in-probes",
+    #[ignore = "test-all: slow"]
+    a_cold_start_does_not_wait_long_for_an_owner_that_is_cut_off: "cold-start",
+    #[ignore = "test-all: slow"]
+    a_node_that_stalls_is_no_candidate: "stalling-node",
+    #[ignore = "test-all: slow"]
+    a_reset_between_the_parties_hardly_delays_a_move: "reset-move",
+    #[ignore = "test-all: slow"]
+    a_lost_invitation_repeats_no_answer: "lost-invitation",
+    #[ignore = "test-all: slow"]
+    a_drain_shares_entries_of_the_log_and_overruns_no_target: "large-drain",
+    #[ignore = "test-all: slow"]
+    one_guest_decides_through_moves_and_failures: "one-guest",
 }
 
 mod long {

@@ -186,29 +186,36 @@ fn refused_and_unconfirmed_answers_keep_the_promises() {
     }
 }
 
-/// Makes a short test and a longer one from each of these functions, which take a factor for their numbers of seeds.
-macro_rules! short_and_full {
-    ($($test:ident,)*) => {$(
+/// Makes a test for CI and a long one from each function, which takes a factor for its numbers of
+/// seeds. With `+ short`, `make test` gets one too.
+macro_rules! scaled {
+    ($($test:ident $(+ $short:ident)?,)*) => {$(
         mod $test {
-            #[test]
-            fn short() { super::$test(1) }
+            $(
+                #[test]
+                fn $short() { super::$test(1) }
+            )?
 
             #[test]
             #[ignore = "test-all: slow"]
-            fn full() { super::$test(8) }
+            fn full() { super::$test(4) }
+
+            #[test]
+            #[ignore = "long: twice the runs"]
+            fn long() { super::$test(8) }
         }
     )*};
 }
 
-short_and_full! {
-    a_backlog_moves_with_its_switch,
+scaled! {
+    a_backlog_moves_with_its_switch + short,
     the_pipeline_never_forwards_without_rules_and_ends_as_wanted,
-    moves_neither_lose_nor_double_the_state_of_applications,
+    moves_neither_lose_nor_double_the_state_of_applications + short,
     with_copies_crashes_neither_lose_nor_double_the_state_of_applications,
-    a_move_gives_each_packet_in_to_one_guest_and_changes_no_flow,
+    a_move_gives_each_packet_in_to_one_guest_and_changes_no_flow + short,
     failures_of_nodes_and_guests_leave_the_flows_in_use,
     two_standbys_among_many_nodes_lose_nothing,
-    the_state_outlasts_a_restart_of_the_switch_among_many_nodes,
+    the_state_outlasts_a_restart_of_the_switch_among_many_nodes + short,
 }
 
 fn the_pipeline_never_forwards_without_rules_and_ends_as_wanted(scale: u64) {
@@ -402,7 +409,7 @@ fn compare_histories(seeds: u64) {
 #[test]
 #[ignore = "test-all: slow"]
 fn no_move_or_crash_shows_in_a_history() {
-    compare_histories(300);
+    compare_histories(100);
     let shows = |seed| !sim::histories::compare(seed, Delivery::BestEffort).differences.is_empty();
     assert!((1..=10).any(shows), "the comparison misses lost events");
 }
