@@ -94,7 +94,18 @@ fn a_backlog_is_answered_once_and_one_that_the_winner_drops_is_missed() {
 #[test]
 #[ignore = "test-all: slow"]
 fn a_backlog_is_answered_in_order_whether_it_moves_stays_or_returns() {
-    for (protocol, ..) in STATES {
+    assert_backlog(&[
+        Protocol::Erc,
+        Protocol::ErcE2sS2e,
+        Protocol::Elasticon,
+        Protocol::Direct,
+        Protocol::ErcPrecopy,
+    ]);
+    assert_holds(&Scenario { candidates: 2, ..slow(Protocol::Erc, Backlog::Moves, 1) });
+}
+
+fn assert_backlog(protocols: &[Protocol]) {
+    for &protocol in protocols {
         for backlog in [Backlog::Moves, Backlog::IsFinished] {
             let mishaps = vec![Fault::Diverged(1), Fault::Cancelled];
             assert_holds(&Scenario { mishaps, faults: 1, ..slow(protocol, backlog, 2) });
@@ -102,7 +113,6 @@ fn a_backlog_is_answered_in_order_whether_it_moves_stays_or_returns() {
         let kinds = [FaultKind::Killed, FaultKind::WordsLost];
         assert_holds(&slow(protocol, Backlog::Moves, 1).with(1, &kinds));
     }
-    assert_holds(&Scenario { candidates: 2, ..slow(Protocol::Erc, Backlog::Moves, 1) });
 }
 
 fn assert_one_fault(protocols: &[Protocol]) {
@@ -115,7 +125,7 @@ fn assert_one_fault(protocols: &[Protocol]) {
 #[test]
 #[ignore = "test-all: slow"]
 fn one_fault_of_any_kind_loses_nothing_under_erc() {
-    assert_one_fault(&[Protocol::Erc, Protocol::ErcEarly]);
+    assert_one_fault(&[Protocol::Erc]);
 }
 
 #[test]
@@ -529,5 +539,17 @@ mod long {
     fn a_race_of_two_survives_a_lost_session() {
         let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
         assert_good(&lost, 660_000);
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn a_backlog_is_answered_in_order_under_every_protocol() {
+        assert_backlog(&STATES.map(|(protocol, ..)| protocol));
+    }
+
+    #[test]
+    #[ignore = "long: many states"]
+    fn one_fault_of_any_kind_loses_nothing_under_erc_early() {
+        assert_one_fault(&[Protocol::ErcEarly]);
     }
 }
