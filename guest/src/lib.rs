@@ -14,6 +14,16 @@
 //!
 //! The crate is pure. A [`Relay`] acts through a [`Host`].
 
+/// Tells a test that its run has reached a rare case (`docs/simulator.md`). A release build leaves
+/// out the mark and its condition.
+macro_rules! mark {
+    ($case:ident $(, $condition:expr)?) => {
+        if cfg!(debug_assertions) $(&& $condition)? {
+            cov_mark::hit!($case);
+        }
+    };
+}
+
 mod bundles;
 mod change;
 mod compat;

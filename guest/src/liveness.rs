@@ -96,6 +96,7 @@ impl Liveness {
     /// Ends the warm-up of a guest that has got the switch. Its node would otherwise give that up again.
     pub(crate) fn end_warm_up(&mut self) {
         if self.state == State::Starting {
+            mark!(guest_gets_switch_in_warm_up);
             self.state = State::Connected;
         }
     }

@@ -11,6 +11,16 @@
 //! - [`seat`] is everything that one node decides at one switch, from those parts.
 //! - [`reconcile`] compares the role seen at the switch with the log, and repairs it.
 
+/// Tells a test that its run has reached a rare case (`docs/simulator.md`). A release build leaves
+/// out the mark and its condition.
+macro_rules! mark {
+    ($case:ident $(, $condition:expr)?) => {
+        if cfg!(debug_assertions) $(&& $condition)? {
+            cov_mark::hit!($case);
+        }
+    };
+}
+
 pub mod apps;
 
 mod compat;

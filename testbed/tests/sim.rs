@@ -106,13 +106,11 @@ fn only(fault: Fault) -> Options {
     Options { runs: 100, faults: 1, only: Some(fault), ..Options::default() }
 }
 
-/// In the first run of each kind, the owner returns before it is replaced.
 fn one_broken_connection_or_kill_loses_nothing(scale: u64) {
-    for (fault, seed) in [(Fault::ChannelLost, 282), (Fault::Kill, 857)] {
+    for fault in [Fault::ChannelLost, Fault::Kill] {
         for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
             let (runs, protocol) = (30 * scale, Some(Protocol::Erc));
-            let outcome =
-                run(Options { seed, runs, migrations: 1, protocol, delivery, ..only(fault) });
+            let outcome = run(Options { runs, migrations: 1, protocol, delivery, ..only(fault) });
             assert_faultless(&outcome);
             let tally = outcome.tally;
             assert!(tally.replayed > 0 && (tally.lost, tally.gaps) == (0, 0), "{tally:?}");

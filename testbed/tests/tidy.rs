@@ -34,8 +34,9 @@ const DEPENDENCIES: [(&str, &str); 29] = [
     ("apps/examples", "baton-app controller"),
     ("balance", "openflow names good_lp microlp serde thiserror"),
     // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
-    ("migration", "openflow names tables network balance baton-app bytes postcard serde sha2 thiserror"),
-    ("guest", "openflow network migration bytes siphasher thiserror"),
+    // With `cov-mark`, a simulation proves that it has reached a rare case. A release build never calls it.
+    ("migration", "openflow names tables network balance baton-app bytes cov-mark postcard serde sha2 thiserror"),
+    ("guest", "openflow network migration bytes cov-mark siphasher thiserror"),
     ("consensus", "migration platform crc32c openraft postcard prost rustix serde sled thiserror
         tokio tokio-stream tonic tonic-prost tracing"),
     // `tempfile` is optional, for the fixtures of tests. `clap` names the authorities.
@@ -51,7 +52,7 @@ const DEPENDENCIES: [(&str, &str); 29] = [
         baton-proto aws-lc-rs bytes getrandom parking_lot thiserror tokio-rustls tokio tonic tracing"),
     // With `tracing-appender`, no heartbeat waits for a slow reader of the log.
     ("controller/node", "openflow tables network ovsdb migration balance consensus platform baton-app baton-common
-        baton-pki baton-proto baton-sessions getrandom parking_lot prost serde_json thiserror tokio-stream tokio toml
+        baton-pki baton-proto baton-sessions cov-mark getrandom parking_lot prost serde_json thiserror tokio-stream tokio toml
         tonic tracing-appender tracing-subscriber tracing"),
     // `postcard` measures log commands. `rustix` gives the host name.
     ("controller/server", "openflow tables network migration balance consensus platform baton-app baton-pki baton-proto
@@ -77,7 +78,7 @@ const DEPENDENCIES: [(&str, &str); 29] = [
     // `turmoil-net` is turmoil's TCP without its scheduler, which can neither freeze a host nor let its clock drift.
     // `libc` has the types of the two functions that the simulator replaces.
     ("testbed/simulator", "openflow migration consensus platform vswitch baton-app baton-lab baton-node baton-pki baton-proto baton-server
-        testbed bytes clap libc parking_lot serde serde_json tempfile tokio tonic tracing tracing-subscriber turmoil-net"),
+        testbed bytes clap cov-mark libc parking_lot serde serde_json tempfile tokio tonic tracing tracing-subscriber turmoil-net"),
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.

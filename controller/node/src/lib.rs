@@ -3,6 +3,16 @@
 //! [`node::run`] assembles the modules and runs them. Its caller supplies the servers of the admin and HTTP ports, as a [`node::Api`].
 //! `ARCHITECTURE.md` describes each folder.
 
+/// Tells a test that its run has reached a rare case (`docs/simulator.md`). A release build leaves
+/// out the mark and its condition.
+macro_rules! mark {
+    ($case:ident $(, $condition:expr)?) => {
+        if cfg!(debug_assertions) $(&& $condition)? {
+            cov_mark::hit!($case);
+        }
+    };
+}
+
 pub mod apps;
 pub mod backup;
 pub mod balancing;

@@ -121,6 +121,11 @@ impl Relay {
         // A node that has stood still has not read the guest's replies yet.
         let has_stalled = now > std::mem::replace(&mut self.followed_at, now) + 2 * TICK_EVERY;
         if has_stalled || !self.behind().is_zero() {
+            mark!(
+                node_stalls_while_guest_answers_copies,
+                has_stalled && !self.separators.is_empty()
+            );
+            mark!(guest_hangs_while_it_answers_copies, !has_stalled && !self.separators.is_empty());
             self.separators.iter_mut().for_each(|separator| separator.since = now);
         }
         // A guest that keeps up has answered by then, though perhaps under another transaction id.

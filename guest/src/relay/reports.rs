@@ -36,6 +36,7 @@ impl Relay {
                 self.late.handle_refusal(host);
                 // It may have been the configuration, which no node repeats after a failover.
                 if matches!(self.in_force, InForce::Own) && host.now() < self.opened_at + OPEN_FOR {
+                    mark!(fresh_start_is_refused);
                     (self.in_force, self.is_judged) = (InForce::Unknown, false);
                 }
             }

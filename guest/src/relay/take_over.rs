@@ -88,6 +88,7 @@ impl Relay {
             (Say::Undecided | Say::Vacant, Tenure::Nobody)
                 if let Some(Say::Theirs(owner)) = host.source_of_move() =>
             {
+                mark!(winner_has_new_guest);
                 self.waiting.iter_mut().for_each(|it| it.is_standbys |= it.is_opening);
                 self.unsent = Wanted::new(self.version);
                 Tenure::Standby { owner: Some(owner), has_failed: true }
@@ -96,6 +97,7 @@ impl Relay {
             (Say::Undecided, Tenure::Nobody)
                 if self.has_restarted && host.source_of_move() == Some(Say::Ours) =>
             {
+                mark!(guest_of_source_restarts_after_the_cut);
                 Tenure::Standby { owner: None, has_failed: true }
             }
             (Say::Ours, Tenure::Nobody) => {
@@ -158,6 +160,9 @@ impl Relay {
             && matches!(&self.in_force, InForce::Other(old) if old.id != self.opening.id());
         // A guest without a new configuration only makes up for what another one has deleted.
         if let Some(news) = news.as_mut().filter(|_| !is_new && self.is_half_started(inventory)) {
+            mark!(fresh_start_is_cut_short, self.swept_at.is_some());
+            mark!(owner_dies_in_fresh_start, self.swept_at.is_none());
+            mark!(fresh_start_spares_used_flows);
             news.retain(self.version, |change| !touches_used_flow(change, inventory));
         }
         let has_reconfigured = news.is_some() && self.opening.claims();
@@ -203,6 +208,7 @@ impl Relay {
             || (is_bare && (has_failed_over || self.opening.claims()) && !self.is_judged)
             || self.is_half_started(inventory)
         {
+            mark!(move_finds_bare_switch, is_bare && !has_failed_over);
             return Some(Configuration::default());
         }
         let margin = if self.has_restarted { Duration::ZERO } else { TOGETHER };

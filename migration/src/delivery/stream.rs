@@ -222,6 +222,7 @@ impl Stream {
     pub(crate) fn confirm(&mut self, position: Position) -> Result<(), Gap> {
         let was_sure = self.is_in_step() && !self.is_own;
         let found = self.find(position).or(self.doubted.filter(|it| it.position == position));
+        mark!(doubted_answer_is_confirmed, found.is_some() && self.find(position).is_none());
         self.doubt_own();
         self.unknown = found.is_none().then_some(position);
         self.is_own = false;
@@ -328,6 +329,7 @@ impl Stream {
     /// Returns all copies up to checkpoint `last`, whether they are in step or not.
     pub(crate) fn up_to(&self, last: Name) -> Option<Excerpt<Run>> {
         if let Some((_, count)) = self.early.filter(|it| it.0 == last && self.answered.is_none()) {
+            mark!(copies_precede_first_position);
             let packets = self.queue.iter().take(count).map(placed);
             let entries = packets.chain([(Position::at(last), None)]).collect();
             return Some(Excerpt { answered: Position::NONE, entries });

@@ -146,6 +146,7 @@ impl GuestNote {
 impl Guest {
     /// Returns why this node must not win a migration, if its guest is the reason.
     pub(super) fn objection(&self) -> Option<String> {
+        mark!(guest_of_candidate_is_not_ready, self.is_unready);
         self.is_unready.then(|| "its guest is not ready".to_owned())
     }
 

@@ -255,11 +255,13 @@ impl<A: App> Seat<A> {
     pub fn say(&self, out: &impl Io) -> Writer {
         // The switch does not fence an `EQUAL` node, so its writes must end well before the log hears that it leaves.
         let is_leaving = self.guest.is_behind && self.view.is_unfenced() && self.view.log.is_served;
+        mark!(unfenced_owner_loses_guest, is_leaving && self.gate.is_open());
         match Writer::of(out, self.gate.mode(), &self.view.log) {
             Writer::Ours if is_leaving => Writer::Undecided,
             // A source's new session has answered nothing, and its new guest must not take itself for the first.
             Writer::Undecided if self.hand_over.has_begun_anew() && self.view.log.is_served => {
                 let other = self.view.log.owner.filter(|owner| *owner != out.me());
+                mark!(source_has_new_session_and_guest, other.is_some());
                 other.map_or(Writer::Undecided, Writer::Theirs)
             }
             writer => writer,

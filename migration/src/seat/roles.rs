@@ -130,6 +130,7 @@ impl Roles {
         let owns = role == owners_role && log.owner == Some(me);
         // An owner that holds back behind an early marker takes nothing over.
         let awaits_move = cx.gate.mode() == Mode::Shadow && cx.gate.marker_waits();
+        mark!(owner_gets_role_behind_early_marker, owns && awaits_move);
         if !owns || awaits_move || cx.gate.is_open() || cx.gate.is_suspended() {
             return None;
         }

@@ -42,6 +42,9 @@ enum Command {
         /// Print the steps and the logs of all nodes on standard error, with these levels
         #[arg(long, value_name = "FILTER", num_args = 0..=1, default_missing_value = TIMELINE, value_parser = levels)]
         timeline: Option<Targets>,
+        /// Print on standard error which coverage marks the nodes have reached (not in a release build)
+        #[arg(long)]
+        marks: bool,
     },
     /// Run a fixed scenario, and print what is wrong
     Script {
@@ -90,10 +93,10 @@ fn execute(command: Command) -> Result<bool, Box<dyn Error>> {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             Ok(runtime.block_on(campaign.run()))
         }
-        Command::Run { case, timeline } => {
+        Command::Run { case, timeline, marks } => {
             let _disks = enter_temporary_folder()?;
             journal::start(timeline);
-            let outcome = run::run(case.seed, case.plan(), case.skip);
+            let outcome = run::run(case.seed, case.plan(), case.skip, marks);
             println!("{}", serde_json::to_string(&outcome)?);
             Ok(outcome.violations.is_empty())
         }

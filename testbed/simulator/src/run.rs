@@ -30,9 +30,10 @@ pub(crate) struct Outcome {
 }
 
 /// Runs `plan` without the steps that have these numbers.
-pub(crate) fn run(seed: u64, plan: Plan, skipped: Vec<usize>) -> Outcome {
+pub(crate) fn run(seed: u64, plan: Plan, skipped: Vec<usize>, prints_marks: bool) -> Outcome {
     let random = Seeded::new(seed);
     let outcome = engine::run(plan.machines(), random.fork(1), async move || {
+        let _survey = prints_marks.then(cov_mark::survey);
         let counts = script(&plan, &skipped, random.fork(2)).await;
         let counts = counts.inspect_err(|why| violate("recovery", why)).unwrap_or_default();
         let trace = engine::with(|engine| engine.network.trace()).await;

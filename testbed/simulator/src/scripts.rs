@@ -43,6 +43,8 @@ pub(crate) enum Script {
     LapseInProbes,
     /// Packet-ins that wait for the probes of the ports outlast a slow move
     MoveInProbes,
+    /// A backlog that moves just after the switch has returned waits for the probes of the ports
+    MoveAfterOutage,
     /// A follower keeps its lease while entries come faster than it can renew
     BusyLog,
     /// A connection that is reset before its process looks at it does not count as refused
@@ -61,6 +63,8 @@ pub(crate) enum Script {
     LostInvitation,
     /// A switch is answered within 5 s if the link from a source to its winner fails after the commit
     CutOffSource,
+    /// A winner does not wait long for a source that is cut off from the switch after the marker
+    SilentSource,
     /// A drain among 300 switches shares entries of the log, and loses nothing
     LargeDrain,
     /// One guest answers each packet-in once in 100 moves with resets, and a standby succeeds it
@@ -94,6 +98,7 @@ impl Script {
             Self::NewStandbys => new_standbys(&*start(1, "").await?).await,
             Self::LapseInProbes => lapse_in_probes(&*start(1, "").await?).await,
             Self::MoveInProbes => move_in_probes(&*start(1, "").await?).await,
+            Self::MoveAfterOutage => move_after_outage(&*start(1, "").await?).await,
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
             Self::EarlyReset => early_reset(&*start(1, "").await?).await,
             Self::LostSyn => lost_syn(&*start(1, "").await?).await,
@@ -103,6 +108,7 @@ impl Script {
             Self::ResetMove => reset_move(&*start(1, "").await?).await,
             Self::LostInvitation => lost_invitation(&*start(1, "").await?).await,
             Self::CutOffSource => cut_off_source(&*start(1, "").await?).await,
+            Self::SilentSource => silent_source(&*start(1, "").await?).await,
             Self::OneGuest => one_guest(&*start(2, ONE_GUEST).await?, random).await,
             Self::LargeDrain => large_drain(&*start(300, "").await?).await,
         }
@@ -183,6 +189,28 @@ async fn move_in_probes(lab: &Lab) -> Verdict {
             freeze_others(lab, owner, Duration::from_millis(110)).await;
         };
         tokio::join!(place(lab, others(lab, owner)[0]), delay_commit).0
+    })
+    .await
+}
+
+async fn move_after_outage(lab: &Lab) -> Verdict {
+    #[cfg(debug_assertions)]
+    cov_mark::check!(moved_backlog_awaits_probes);
+    let (switch, members) = (&lab.switches[0], lab.cluster.members());
+    outlast_probes(lab, async |_| {
+        members.iter().for_each(|machine| switch.cut(machine.0.into()));
+        sleep(Duration::from_millis(10)).await;
+        // In this time the log forgets the sessions, and that the ports were probed.
+        let until = now() + Duration::from_millis(900);
+        for &machine in &members {
+            cut(MachineId::OUTSIDE, machine, OPENFLOW_PORT, until).await;
+        }
+        while master(switch).is_err() && now() < until + Duration::from_secs(5) {
+            sleep(Duration::from_millis(10)).await;
+        }
+        switch.reset_ledger();
+        sleep(Duration::from_millis(100)).await;
+        place(lab, others(lab, master(switch)?)[0]).await
     })
     .await
 }
@@ -473,6 +501,26 @@ async fn cut_off_source(lab: &Lab) -> Verdict {
     answered_once(&lab.switches).await?;
     let report = VirtualSwitch::verdict([switch]);
     Ok(ensure((3_000_000..5_000_000).contains(&report.longest_gap_us), report)?)
+}
+
+async fn silent_source(lab: &Lab) -> Verdict {
+    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
+    let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
+    place(lab, from).await?;
+    switch.set_rate(100);
+    switch.answers(50).await?;
+    let marker = switch.trap(|moment| moment.what == What::Marker, || {});
+    let fault = async {
+        marker.await.expect("the switch runs");
+        // The source still gets the marker and commits, but its barrier is lost.
+        cut(from, MachineId::OUTSIDE, OPENFLOW_PORT, Duration::MAX).await;
+        sleep(Duration::from_millis(10)).await;
+        cut(MachineId::OUTSIDE, from, OPENFLOW_PORT, Duration::MAX).await;
+    };
+    tokio::join!(place(lab, to), fault).0?;
+    switch.answers(50).await?;
+    let report = VirtualSwitch::verdict([switch]);
+    Ok(ensure((200_000..2_000_000).contains(&report.longest_gap_us), report)?)
 }
 
 async fn large_drain(lab: &Lab) -> Verdict {

@@ -8,13 +8,28 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::process::Command;
 
-fn simulator(arguments: &str) -> String {
+/// Returns the standard output and the standard error of a command that must succeed.
+fn outputs(arguments: &str) -> (String, String) {
     let output =
         Command::new(env!("CARGO_BIN_EXE_simulator")).args(arguments.split(' ')).output().unwrap();
     let (printed, errors) =
         (String::from_utf8(output.stdout).unwrap(), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "simulator {arguments}\n{printed}{errors}");
-    printed
+    (printed, errors.into_owned())
+}
+
+fn simulator(arguments: &str) -> String {
+    outputs(arguments).0
+}
+
+/// Runs each seed from `first` on, until a node reaches the `mark!`. All runs must pass.
+fn reach(mark: &str, first: u64, options: &str) {
+    const MAX_RUNS: u64 = 100;
+    let seed = (first..first + MAX_RUNS).find(|seed| {
+        let (_, marks) = outputs(&format!("run --marks {options} --seed={seed}"));
+        marks.split_whitespace().any(|word| word == mark)
+    });
+    println!("seed {} reaches the mark", seed.expect("some seed reaches the mark"));
 }
 
 fn json(arguments: &str) -> Value {
@@ -77,59 +92,36 @@ fn runs_issue_every_command_of_the_log() {
 
 #[test]
 #[ignore = "test-all: slow"]
-fn a_source_that_is_cut_off_from_its_switch_does_not_hold_up_the_winner() {
-    simulator("run --episodes=1 --only=move,race,cut-switches --seed=3130");
-}
-
-#[test]
-#[ignore = "test-all: slow"]
 fn a_replay_waits_for_the_probes_after_all_nodes_have_restarted() {
-    simulator(
-        "run --episodes=1 --only=move,race,reset,restart,kill,cut-switches,one-way --seed=4264",
+    reach(
+        "replay_awaits_probes",
+        4_264,
+        "--episodes=1 --only=move,race,reset,restart,kill,cut-switches,one-way",
     );
 }
 
 #[test]
 #[ignore = "test-all: slow"]
-fn a_node_keeps_its_switches_if_it_loses_the_first_packets_of_a_new_connection() {
-    assert!(simulator("script lost-syn").starts_with("passed"));
-    simulator("run --episodes=3 --skip=3,4,5,6 --seed=981200");
-}
-
-#[test]
-#[ignore = "test-all: slow"]
 fn a_node_behind_a_firewall_takes_no_switch_from_the_majority() {
-    simulator("run --episodes=1 --only=reject --seed=20");
+    reach("node_suspects_majority", 20, "--episodes=1 --only=reject");
 }
 
 #[test]
 #[ignore = "test-all: slow"]
 fn a_node_gets_leases_again_after_a_verdict_that_committed_late() {
-    simulator("run --episodes=1 --only=reject --seed=79");
+    reach("verdict_has_unknown_outcome", 79, "--episodes=1 --only=reject");
 }
 
 #[test]
 #[ignore = "test-all: slow"]
 fn no_switch_waits_for_an_owner_that_has_lost_the_state_of_its_applications() {
-    simulator("run --episodes=1 --only=blackout,tickets --seed=10");
-}
-
-#[test]
-#[ignore = "test-all: slow"]
-fn a_backlog_that_moves_before_the_ports_are_probed_waits_for_the_probes() {
-    simulator("run --episodes=1 --seed=900021");
+    reach("cold_start_with_applications", 10, "--episodes=1 --only=blackout,tickets");
 }
 
 #[test]
 #[ignore = "test-all: slow"]
 fn a_slow_switch_does_not_lose_every_write_to_a_faster_one() {
-    simulator("run --episodes=2 --seed=800448");
-}
-
-#[test]
-#[ignore = "test-all: slow"]
-fn the_winner_of_a_direct_move_awaits_no_invitation_in_a_new_session() {
-    simulator("run --episodes=3 --seed=910049");
+    reach("lost_write_is_repeated_at_once", 800_448, "--episodes=2");
 }
 
 #[test]
@@ -155,6 +147,8 @@ macro_rules! scripts {
 }
 
 scripts! {
+    a_source_that_is_cut_off_from_its_switch_does_not_hold_up_the_winner: "silent-source",
+    a_connection_that_loses_its_first_packets_opens_soon: "lost-syn",
     a_stalled_node_does_not_take_a_reset_for_a_refusal: "early-reset",
     a_suspicion_ends_with_the_refusals: "brief-firewall",
     an_isolated_owner_falls_silent_within_its_lease_and_takes_nothing_back: "isolated-owner",
@@ -174,6 +168,8 @@ scripts! {
     a_lapse_of_the_lease_does_not_end_the_wait_for_the_probes: "lapse-in-probes",
     #[ignore = "test-all: slow"]
     a_slow_move_does_not_end_the_wait_for_the_probes: "move-in-probes",
+    #[ignore = "test-all: slow"]
+    a_backlog_that_moves_before_the_ports_are_probed_waits_for_the_probes: "move-after-outage",
     #[ignore = "test-all: slow"]
     a_cold_start_does_not_wait_long_for_an_owner_that_is_cut_off: "cold-start",
     #[ignore = "test-all: slow"]

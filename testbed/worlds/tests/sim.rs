@@ -1,5 +1,9 @@
 //! Runs of the simulator: declared state, the pipeline, applications and guests survive faults, and planted errors are found.
 
+// A release build has no marks.
+#[cfg(debug_assertions)]
+mod rare;
+
 use clap::ValueEnum;
 use migration::delivery::Delivery;
 use migration::ownership::{Level, Protocol};
@@ -62,127 +66,6 @@ fn what_is_broken_on_purpose_is_detected() {
         });
         let found = found.unwrap_or_else(|| panic!("{mutant:?} goes unnoticed"));
         println!("{mutant:?}: {found}");
-    }
-}
-
-/// In this run a race loses its source, and then the heir that a backup has given its packet-ins to.
-#[test]
-fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
-    let outcome = sim::run(&Scenario {
-        seed: 500_082,
-        delivery: Delivery::BestEffort,
-        protocol: Some(Protocol::Erc),
-        level: Level::THIRD,
-        faults: 3,
-        trace: true,
-        ..Scenario::default()
-    });
-    assert_eq!(outcome.violations, [""; 0]);
-    assert!(
-        outcome.trace.lines().iter().any(|line| line.contains("Earlier")),
-        "another seed is needed"
-    );
-}
-
-/// In this run the source's log is two migrations behind when a marker comes.
-#[test]
-#[ignore = "test-all: slow"]
-fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
-    let scenario = Scenario {
-        seed: 168,
-        delivery: Delivery::BestEffort,
-        migrations: 30,
-        protocol: Some(Protocol::ErcE2sS2e),
-        faults: 0,
-        ..Scenario::default()
-    };
-    let outcome = sim::run(&Scenario { trace: true, level: Level::THIRD, ..scenario });
-    assert_eq!(outcome.violations, [""; 0]);
-    let is_abort = |line: &String| line.contains("the marker came before");
-    assert!(outcome.trace.lines().iter().any(is_abort), "another seed is needed");
-}
-
-/// In this run an owner restarts before its failure is detected.
-#[test]
-fn a_restarted_owner_leaves_the_switch_to_a_node_that_has_the_state() {
-    let apps = Scenario { workload: Workload::Apps, power_cuts: true, ..Scenario::default() };
-    let outcome = sim::run(&Scenario { seed: 29, delivery: Delivery::AtLeastOnce, ..apps });
-    assert_eq!(outcome.violations, [""; 0]);
-}
-
-/// In these a crash or another master meets a direct move, or a former owner is asked for copies that it has dropped.
-#[test]
-fn rare_take_overs_keep_the_promises() {
-    let (usual, delivery) = (Scenario::default, Delivery::ExactlyOnce);
-    for scenario in [
-        Scenario { seed: 2_028, faults: 3, power_cuts: true, ..usual() },
-        Scenario { seed: 3_976, faults: 3, power_cuts: true, ..usual() },
-        Scenario { seed: 3_369, everyday: true, delivery, ..usual() },
-        Scenario { seed: 3_108, workload: Workload::Apps, power_cuts: true, ..usual() },
-        Scenario { seed: 38, workload: Workload::Guest, faults: 0, ..usual() },
-    ] {
-        assert_eq!(sim::run(&scenario).violations, [""; 0], "replay: {}", scenario.command());
-    }
-}
-
-/// In these the switch refuses answers, a state runs ahead of its checkpoint, or a guest's session begins in the midst of a move.
-#[test]
-fn refused_and_unconfirmed_answers_keep_the_promises() {
-    let crashes = Scenario { power_cuts: true, ..Scenario::default() };
-    let everyday = Scenario { everyday: true, ..crashes.clone() };
-    let exact = Scenario { delivery: Delivery::ExactlyOnce, overload: true, ..crashes.clone() };
-    for (scenario, workload, seeds) in [
-        (&everyday, Workload::Answers, &[2_100_631, 2_100_676, 2_101_162][..]),
-        (
-            &everyday,
-            Workload::Apps,
-            &[3_010_956, 3_011_109, 3_011_309, 4_010_562, 4_011_132, 4_012_199],
-        ),
-        (&exact, Workload::Apps, &[3_030_112, 3_030_306, 3_030_943]),
-        (&everyday, Workload::Guest, &[3_020_195, 3_020_308, 4_020_609, 4_020_952, 5_022_497]),
-        (&crashes, Workload::Guest, &[3_090_119, 5_092_805, 10_097_697, 31_002_778]),
-        (&Scenario::default(), Workload::Answers, &[8_110_231, 8_110_323]),
-        (&crashes, Workload::Answers, &[33_002_709]),
-        (&everyday, Workload::Answers, &[8_077_740, 8_079_052, 8_079_216]),
-        (&Scenario { everyday: true, ..exact.clone() }, Workload::Answers, &[8_062_434]),
-        (
-            &Scenario { faults: 4, overload: false, ..exact.clone() },
-            Workload::Answers,
-            &[6_160_478],
-        ),
-        (&crashes, Workload::Apps, &[8_123_216, 8_128_583, 8_129_464, 20_018_971, 20_022_329]),
-        (
-            &everyday,
-            Workload::Apps,
-            &[8_010_256, 8_010_610, 8_017_782, 9_010_311, 10_014_678, 11_010_362, 11_013_635],
-        ),
-        (&crashes, Workload::Apps, &[30_005_969, 30_006_296]),
-        (&Scenario::default(), Workload::Guest, &[41_002_686, 41_003_378, 51_001_535]),
-        (&Scenario::default(), Workload::Answers, &[53_004_680, 123_022_615]),
-        (&Scenario::default(), Workload::Apps, &[60_002_603, 60_002_850]),
-        (&Scenario::default(), Workload::Guest, &[71_000_986, 71_001_753, 71_002_010, 71_011_422]),
-        (
-            &Scenario::default(),
-            Workload::Apps,
-            &[80_002_984, 80_016_506, 80_040_161, 80_063_188, 90_018_146, 110_009_502],
-        ),
-        (
-            &Scenario::default(),
-            Workload::Guest,
-            &[81_003_505, 81_058_880, 101_001_143, 121_008_950, 131_017_521, 151_005_021],
-        ),
-        (&exact, Workload::Apps, &[8_031_024, 8_032_682, 8_033_638, 9_031_723]),
-        (
-            &Scenario { delivery: Delivery::ExactlyOnce, ..everyday.clone() },
-            Workload::Apps,
-            &[9_140_633, 9_141_512, 11_144_111],
-        ),
-        (&everyday, Workload::Guest, &[8_029_317, 8_029_543, 10_020_723]),
-    ] {
-        for &seed in seeds {
-            let scenario = Scenario { seed, workload, ..scenario.clone() };
-            assert_eq!(sim::run(&scenario).violations, [""; 0], "replay: {}", scenario.command());
-        }
     }
 }
 
@@ -306,17 +189,6 @@ fn failures_of_nodes_and_guests_leave_the_flows_in_use(scale: u64) {
     assert!(tally.faults > 2 * scale, "{tally:?}");
 }
 
-/// In these an `EQUAL` owner loses its guest, a fresh start is cut short or refused, or a guest that hung answers old copies.
-#[test]
-fn rare_failures_of_guests_do_no_harm() {
-    let lost = Some(Fault::ChannelLost);
-    for (seed, only) in [(15, lost), (193, lost), (999, None), (3_895, lost)] {
-        let (workload, delivery) = (Workload::Guest, Delivery::AtLeastOnce);
-        let scenario = Scenario { seed, only, workload, delivery, ..Scenario::default() };
-        assert_eq!(sim::run(&scenario).violations, [""; 0], "replay: {}", scenario.command());
-    }
-}
-
 fn two_standbys_among_many_nodes_lose_nothing(scale: u64) {
     for (workload, delivery) in [
         (Workload::Answers, Delivery::ExactlyOnce),
@@ -361,12 +233,15 @@ fn a_backlog_moves_with_its_switch(scale: u64) {
 fn campaign(scenario: &Scenario, runs: u64) -> Tally {
     let mut tally = Tally::default();
     for seed in 1..=runs {
-        let scenario = Scenario { seed, ..scenario.clone() };
-        let outcome = sim::run(&scenario);
-        assert_eq!(outcome.violations, [""; 0], "replay: {}", scenario.command());
-        tally.add(&outcome.tally);
+        tally.add(&assert_passes(&Scenario { seed, ..scenario.clone() }));
     }
     tally
+}
+
+fn assert_passes(scenario: &Scenario) -> Tally {
+    let outcome = sim::run(scenario);
+    assert_eq!(outcome.violations, [""; 0], "replay: {}", scenario.command());
+    outcome.tally
 }
 
 fn assert_exercised(tally: &Tally, least: &[(Activity, u64)]) {
@@ -376,14 +251,9 @@ fn assert_exercised(tally: &Tally, least: &[(Activity, u64)]) {
     }
 }
 
-/// In these a crash meets a direct move or an `EQUAL` owner, or a standby's session is newer than reports that still wait.
-const RARE_HISTORIES: [u64; 8] = [2_119, 2_698, 2_815, 3_066, 7_132, 7_229, 7_890, 9_217];
-
 fn compare_histories(seeds: u64) {
     let all = Vec::from_iter(
-        (1..=seeds)
-            .chain(RARE_HISTORIES)
-            .map(|seed| (seed, sim::histories::compare(seed, Delivery::ExactlyOnce))),
+        (1..=seeds).map(|seed| (seed, sim::histories::compare(seed, Delivery::ExactlyOnce))),
     );
     let wrong = all.iter().filter(|(_, it)| !it.differences.is_empty());
     let wrong = Vec::from_iter(

@@ -103,6 +103,7 @@ pub(crate) async fn run(leader: Leader) {
         if is_undecided {
             // Once a later entry has committed, the verdict is applied, or never will be.
             if log.decide(Op::Note(Vec::new())).await.is_ok() {
+                mark!(verdict_has_unknown_outcome);
                 is_undecided = false;
                 log.consensus.resume_leases();
             }
@@ -296,6 +297,13 @@ fn orphan_timeout(leader: &Leader, state: &Ownership, dpid: Dpid) -> Duration {
     // The log learns of a session only with a commit.
     let (timing, commit) = (&leader.timing, leader.log.consensus.worst_delays().commit());
     let owner = state.switches().get(&dpid).and_then(|switch| switch.owner);
+    mark!(
+        cold_start_with_applications,
+        leader.clock.elapsed() < COLD_START
+            && leader.registry.apps.is_on()
+            && owner
+                .is_some_and(|owner| state.nodes().get(&owner).is_some_and(|node| node.is_up()))
+    );
     match owner.and_then(|owner| state.nodes().get(&owner)) {
         // Time for the other nodes to connect, so that the switches are spread evenly.
         None => timing.settle + 2 * commit,

@@ -40,6 +40,10 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, peers: Arc<Peers>, me
         suspicion.switches.retain(|(dpid, _)| registry.is_fencing(*dpid));
         suspicion.switches.truncate(MAX_SWITCHES);
         let (nodes, switches) = (suspicion.nodes.clone(), suspicion.switches.len());
+        mark!(
+            node_suspects_majority,
+            switches > 0 && !leaves_majority(&log.consensus.voter_sets(), &nodes)
+        );
         // A report that has waited for a leader for long is stale.
         if switches > 0
             && leaves_majority(&log.consensus.voter_sets(), &nodes)

@@ -296,6 +296,7 @@ impl Apps {
             return self.again();
         }
         if self.conditions.confirmed == Some(write.stub.event) {
+            mark!(lost_write_is_repeated_at_once);
             self.begin_write(cx.out, write).propose(cx.out);
             return Turn::Proposed;
         }

@@ -132,6 +132,7 @@ impl Apps {
             || self.replica.version().is_some()
             || log.is_alone
             || log.level < Level::THIRD;
+        mark!(restarted_owner_lacks_state, mode == Mode::Process && !may_lead && !cx.view.stood_by);
         if mode == Mode::Process
             && !self.leads
             && !self.replica.awaits()
@@ -142,6 +143,7 @@ impl Apps {
             self.peers.search = None;
             (self.leads, self.owes_entry, self.awaited) = (true, true, None);
             if !self.replica.is_current() && !cx.view.stood_by {
+                mark!(returning_owner_counts_versions_anew);
                 self.replica.count_from(cx.out.unix_us());
             }
             // An owner whose session begins anew has missed nothing, unless it goes on from another node's position.
@@ -176,6 +178,7 @@ impl Apps {
             self.asked = None;
         } else if let Some(owner) = owner.filter(|owner| self.asked.replace(*owner) != Some(*owner))
         {
+            mark!(candidate_asks_for_state, mode == Mode::Buffer);
             self.desks.iter_mut().for_each(|desk| desk.journal.unpin());
             send_note(cx, owner, AppNote::Want(self.replica.version()));
         }

@@ -34,6 +34,7 @@ impl Checkpoints {
     /// As [`Self::note_answer`], for a packet-in of the source's backlog that this node could not [adopt](Self::adopt).
     pub(crate) fn note_handed_answer(&mut self, position: Position) -> bool {
         if self.is_on() && position != Position::NONE {
+            mark!(winner_confirms_backlog_that_it_cannot_adopt);
             (self.handed, self.unconfirmed) = (Some(position), self.unconfirmed.saturating_add(1));
         }
         self.unconfirmed >= MAX_UNCONFIRMED

@@ -123,6 +123,7 @@ impl Checkpoints {
             self.copies.prepend(excerpt);
             // The standby that has sent these may be dismissed before it answers a take-over, so this node answers again.
             let offered_to = self.offered_to.take().filter(|it| self.copies.has_checkpoint(it.1));
+            mark!(new_standby_offers_again, offered_to.is_some());
             self.gatherer = self.gatherer.or(offered_to);
         }
         // If no standby is in step either, waiting protects only the copies of one that would be dismissed. No move waits for that.
@@ -135,6 +136,7 @@ impl Checkpoints {
             && !self.copies.is_in_step()
             && (standbys.clone().next().is_some() || displaces())
         {
+            mark!(new_standby_finds_none_in_step, standbys.clone().next().is_none());
             let first = self.copies.first_checkpoint();
             for &standby in standbys {
                 if progress.asked.insert(standby, first) != Some(first) {
@@ -159,6 +161,7 @@ impl Checkpoints {
             CopiesNote::Gather(name) => self.handle_gather(cx, from, name),
             CopiesNote::Offer(name, piece) => return self.handle_offer(cx, from, name, piece),
             CopiesNote::Want(_) if !is_in_step || is_ahead || self.given.is_ahead() => {
+                mark!(former_owner_is_asked_for_dropped_copies, is_in_step && is_ahead);
                 send_note(cx, from, CopiesNote::NotInStep);
             }
             CopiesNote::Want(first) => {

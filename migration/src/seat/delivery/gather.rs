@@ -90,6 +90,7 @@ impl Gathering {
         } else if missing.iter().any(serves) {
             Some(Duration::MAX)
         } else {
+            mark!(take_over_awaits_unlisted_node);
             Some((self.began_at + ABSENT_WAIT).saturating_sub(cx.out.now()))
                 .filter(|it| !it.is_zero())
         }
@@ -139,6 +140,7 @@ impl Gathering {
         let Offer { certainty, copies, has_cursor, state } = offer;
         let is_exact =
             certainty == Certainty::Unknown && self.keeper == Some(from) && copies.has_position();
+        mark!(source_offers_copies_after_refused_answers, is_exact);
         let packets = if is_exact { EXACT } else { copies.packets() };
         let rank = rank(certainty, !self.needs_state || !state.is_empty(), packets);
         if let Some(copies) = copies.try_map(decode).filter(|_| rank > self.best.0) {
@@ -188,6 +190,7 @@ impl Checkpoints {
         };
         // A former owner's guest still answers what it was given.
         let is_left_to_guest = cx.exit.has_guest && !lacks_answers && !self.given.is_lost;
+        mark!(offer_leaves_packet_ins_to_guest, is_left_to_guest && self.is_ahead());
         let certainty = match self.is_ahead() {
             true if is_left_to_guest => self.certainty().min(Certainty::Unproven),
             true => Certainty::Unknown,

@@ -99,6 +99,7 @@ impl Given {
         self.last_sent = data;
         self.sent.push_back(stamp);
         let surplus = self.sent.len().checked_sub(2 * STEP);
+        mark!(guest_follows_unseen_packet_ins, self.unseen_until.is_some());
         let due = surplus.map(|it| self.sent[it + STEP - 1]).or(self.unseen_until.take());
         self.confirm(due?)
     }
@@ -129,6 +130,7 @@ impl Given {
 
     /// Returns whether the guest has lost packet-ins, or its answers had to go through another owner that has confirmed none.
     pub(super) fn is_doubtful(&self) -> bool {
+        mark!(guest_has_answered_through_another_owner, !self.is_owner && self.is_ahead());
         self.is_lost || (!self.is_owner && self.is_ahead())
     }
 

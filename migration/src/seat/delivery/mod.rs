@@ -479,6 +479,7 @@ impl Checkpoints {
                 && self.copies.lies_before(position, cx.gate.backlog().stamps(0).flatten().next())
             {
                 // The source's last word has overtaken its last checkpoint.
+                mark!(last_message_overtakes_last_checkpoint);
                 self.copies.skip_to(position);
             }
         }

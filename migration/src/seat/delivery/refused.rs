@@ -33,6 +33,7 @@ impl Checkpoints {
             refused.iter().filter_map(Checkpoint::sent_by).any(|it| it.0.is_bundled);
         let last = refused.iter().rev().find_map(|it| Checkpoint::sent_by(it)?.0.answered);
         if let Some(position) = last.filter(|_| !self.has_own_position()) {
+            mark!(winner_takes_position_of_refused_answers);
             self.copies.answer_up_to(position);
         }
     }
@@ -60,6 +61,7 @@ impl Checkpoints {
             if !cx.sending(Right::Owner).command(&command) {
                 stopped.push(command);
             } else if is_bundled && answered.is_some() {
+                mark!(refused_answers_are_bundled_again);
                 commit(cx, answered);
             }
         }

@@ -263,6 +263,7 @@ impl Checkpoints {
         let follows_keeper = follows_keeper && offer.is_some();
         let numbered_to = self.copies.last_number();
         if let Some(offer) = offer {
+            mark!(owner_returns_before_it_is_replaced, !cx.view.stood_by);
             (certainty, self.has_cursor, state) = (offer.certainty, offer.has_cursor, offer.state);
             self.copies.prepend(offer.copies);
         }
@@ -274,6 +275,10 @@ impl Checkpoints {
             cx.out.report(SeatEvent::Gap(Gap::UnknownPosition));
         }
         self.is_interrupted = false;
+        mark!(
+            only_earlier_answers_are_in_doubt,
+            certainty == Certainty::Unproven && self.is_in_step()
+        );
         let gate_knows_more = match certainty {
             Certainty::Proven => false,
             // Only the fate of earlier answers is in doubt.
@@ -312,6 +317,7 @@ impl Checkpoints {
         if released.len() <= self.copies.kept().packets() {
             return false;
         }
+        mark!(gate_holds_more_than_the_copies);
         let copied: BTreeSet<_> =
             self.copies.unanswered().map(|(_, it)| it.unpack().data).collect();
         let mut frames = released.iter().filter_map(Held::packet).map(|packet| &packet.data);

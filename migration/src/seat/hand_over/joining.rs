@@ -71,6 +71,7 @@ impl HandOvers {
                 if self.rivals.hesitates(cx, id) {
                     return None;
                 }
+                mark!(candidate_cannot_serve, objection.is_some());
                 match objection.map_or_else(|| cx.out.take_place(), Err) {
                     Ok(()) => return Some(Engine::target(terms, me)),
                     Err(reason) => self.decline(cx, &terms, reason),
@@ -78,6 +79,7 @@ impl HandOvers {
             }
             // Its invitation went to the earlier session.
             State::Committed if migration.winner == Some(me) && self.began_in == Some(id) => {
+                mark!(winner_has_new_session, migration.token == migration.reserved);
                 return Some(Engine::heir(terms, me));
             }
             State::Committed if migration.winner == Some(me) => {
@@ -133,6 +135,7 @@ impl HandOvers {
         {
             "the switch has not shown that it tells a controller of a lost role: take another protocol"
         } else if passed == Some((id, migration.nonce)) {
+            mark!(source_has_passed_the_marker);
             // The cut is lost, and no second marker will come.
             "the marker came before the source had heard of the migration: try again"
         } else {
@@ -176,6 +179,7 @@ impl HandOvers {
             }
             // This node has yet to read that it has lost the switch, and to drop what it holds as the owner.
             None if cx.view.log.owner == Some(cx.out.me()) && cx.view.log.last < Some(id) => {
+                mark!(former_owner_is_invited_before_it_knows);
                 self.keep_early(cx, message);
             }
             None if self.rivals.hesitates(cx, id) => self.keep_early(cx, message),

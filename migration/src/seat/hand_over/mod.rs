@@ -135,6 +135,7 @@ impl HandOvers {
             .as_mut()
             .filter(|party| party.has_rest() || (lacks_state && is_deposed(party)))
         {
+            mark!(direct_move_leaves_only_refused_changes, can_replay && !party.has_rest());
             party.replays_rest.get_or_insert(can_replay);
         }
     }

@@ -149,6 +149,7 @@ impl HandOvers {
             PeerMessage::LocalState => return peer.send_state(party, app),
             PeerMessage::Earlier if earlier.is_empty() => return,
             PeerMessage::Earlier => {
+                mark!(backup_sends_earlier_packet_ins);
                 return peer.send_frames(earlier.into_iter().map(Message::PacketIn), Body::Earlier);
             }
             PeerMessage::Taken => Body::Taken,
@@ -258,6 +259,7 @@ impl<O: Io> Peer<'_, '_, O> {
             return if is_rest { Body::Rest(account) } else { Body::End(account) };
         }
         let with_held = is_rest && self.holds_backlog(party);
+        mark!(deposed_source_hands_over_positions, with_held && gate.held() > 0);
         let packets =
             gate.backlog().iter().chain(gate.kept().take_while(|_| with_held).cloned()).filter_map(
                 |held| {

@@ -119,6 +119,7 @@ impl<A: App> Seat<A> {
             && self.app_obstacle().is_some()
             && let Some(apps) = self.apps.as_mut().filter(|apps| apps.leads() && apps.is_any_away())
         {
+            mark!(unfenced_owner_loses_application);
             apps.rests_until = Some(out.now() + LOG_WITHIN);
         }
         // The source's last version has the changes of answers that the switch has refused, and that a replay repeats.

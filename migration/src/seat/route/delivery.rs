@@ -70,6 +70,10 @@ impl<A: App> Seat<A> {
     pub fn source_of_move(&self, out: &impl Io) -> Option<Writer> {
         // An invitation may come before the log.
         let inviter = self.party().map(|party| party.engine().terms().source);
+        mark!(
+            guest_is_invited_before_the_log_knows,
+            inviter.is_some() && self.view.log.running.is_none()
+        );
         let source = inviter.or(self.view.log.running.as_ref().map(|(_, it)| it.source));
         let source = source.filter(|_| self.recovers())?;
         Some(if source == out.me() { Writer::Ours } else { Writer::Theirs(source) })
@@ -85,6 +89,7 @@ impl<A: App> Seat<A> {
     /// Takes in that a replay stands in for `refused` commands. It does not cover the late answers among those of a guest.
     pub(super) fn abandon(&self, out: &mut impl Io, refused: &[Message]) {
         if self.exit.has_guest && !refused.is_empty() {
+            mark!(refused_answers_of_guest_are_abandoned);
             self.report_late_answer(out);
         }
     }
@@ -117,6 +122,10 @@ impl<A: App> Seat<A> {
 
     pub(super) fn open_feed(&mut self, out: &mut impl Io) {
         if self.delivery.open_feed(cx!(self, out)) {
+            mark!(
+                new_standby_doubts_its_state,
+                self.app_state().is_some_and(|state| state.version().is_some())
+            );
             self.apps.iter_mut().for_each(|apps| apps.doubt_state());
         }
     }
@@ -139,6 +148,10 @@ impl<A: App> Seat<A> {
         let replica = self.apps.as_ref().and_then(|apps| apps.replica().confirmed());
         let replica = replica.filter(|it| it.unsent_bytes() == 0);
         let has_refused = self.party().is_some_and(|party| !party.refused().is_empty());
+        mark!(
+            node_without_guest_offers_copies,
+            self.guest.is_unready && self.delivery.has_own_position()
+        );
         let lacks_answers = has_refused || self.guest.is_unready;
         self.delivery.offer(cx!(self, out), lacks_answers, || {
             replica.map(|it| it.copy(None)).unwrap_or_default()
@@ -157,6 +170,10 @@ impl<A: App> Seat<A> {
             || self.gate.is_suspended()
             || self.hand_over.was_master();
         if role == Role::Slave && answers {
+            mark!(
+                winner_loses_role_before_it_answers,
+                self.gate.mode() == Mode::Buffer && !self.gate.is_suspended()
+            );
             self.delivery.note_demotion(&*cx!(self, out));
         }
         if self.delivery.awaits_role() && self.gate.is_open() {
@@ -177,6 +194,7 @@ impl<A: App> Seat<A> {
             (it.dpid, it.token) == (dpid, token) && matches!(it.state, State::Aborted(_))
         };
         if !out.read(|state| state.migrations().values().any(explains)) {
+            mark!(owner_reads_of_another_master, self.gate.is_open() && self.party().is_none());
             self.pause_for_claim(out);
         }
     }
@@ -203,6 +221,7 @@ impl<A: App> Seat<A> {
         if self.party().is_some() && !are_old {
             self.hand_over.keep_refused(commands);
         } else if self.delivery.is_interrupted() {
+            mark!(interrupted_owner_keeps_refused_answers);
             self.gate.add_unsent(commands);
         } else if !self.gate.is_open() {
             let commands = Vec::from_iter(commands);

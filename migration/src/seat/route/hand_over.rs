@@ -172,6 +172,7 @@ impl<A: App> Seat<A> {
                 Action::Resend(commands) => self.gate.add_unsent(commands),
                 Action::DoubtAnswers { refused, is_handed_over } => {
                     if !is_handed_over {
+                        mark!(loser_has_refused_answers, !refused.is_empty());
                         self.abandon(out, &refused);
                     }
                     self.end_rewind(out, true);

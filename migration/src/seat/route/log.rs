@@ -67,6 +67,10 @@ impl<A: App> Seat<A> {
         // token: the claim waits until this node knows what was decided without it.
         if check_lease(out) && !self.hand_over.is_undecided(&self.view.log, me) {
             if equal.is_some() {
+                mark!(
+                    master_asks_to_be_equal,
+                    self.gate.is_open() && self.view.status.role == openflow::Role::Master
+                );
                 self.pause_for_claim(out);
             }
             self.reconcile(out, Event::Wanted(equal.unwrap_or(Wanted::Master(token))));

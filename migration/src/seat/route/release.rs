@@ -20,11 +20,13 @@ impl<A: App> Seat<A> {
             return self.gate.await_lease(out, order);
         }
         if self.leaves_unfenced() {
+            mark!(unfenced_owner_leaves_before_it_answers);
             out.set_timer(Timer::Lease, TICK_EVERY);
             return self.gate.suspend(order);
         }
         // Without the last word of its source, a target lacks the backlog.
         let release = if self.hand_over.follows_stranger() || self.hand_over.lacks_ending() {
+            mark!(target_follows_another_master, self.hand_over.follows_stranger());
             Order::ReleaseAll
         } else {
             order
@@ -58,10 +60,12 @@ impl<A: App> Seat<A> {
         // The replay answers anew what the switch has refused another node.
         let are_own = self.delivery.has_own_position() || self.leads_apps();
         if has_position && (!are_own || has_rest) {
+            mark!(replay_replaces_refused_answers, !refused.is_empty());
             self.abandon(out, &std::mem::take(&mut refused));
         }
         let left = self.delivery.take_left();
         if replays && !has_position {
+            mark!(deposed_owner_sends_refused_answers_again, !left.is_empty());
             refused.splice(..0, left);
         }
         if self.exit.has_guest {
@@ -71,6 +75,7 @@ impl<A: App> Seat<A> {
         self.send_again(out, refused);
         // No checkpoint can confirm a packet-in that comes before the first one.
         if self.delivery.is_on() && self.delivery.lacks_positions() {
+            mark!(winner_has_seen_no_checkpoint, order != Order::ReleaseAll);
             self.delivery.want_first();
             self.send_due_checkpoint(out);
         }
@@ -82,12 +87,14 @@ impl<A: App> Seat<A> {
         // The log forgets the probes when it lists no session, although one that it does not list may have had the position.
         let knows_ports = has_position && self.view.log.probed;
         if replays && !knows_ports && !is_first && !unanswered.is_empty() {
+            mark!(replay_awaits_probes, has_position && !self.app.has_probed());
             self.await_probes();
         } else if has_waited
             || (!self.view.log.probed && self.hand_over.moved_backlog().packets > 0)
         {
             // This node or the source may have been waiting for the probes. This call finds out whether they are over.
             self.with_app(out, |app, cx, commands| app.advance(cx, commands));
+            mark!(moved_backlog_awaits_probes, !has_waited && !self.app.has_probed());
             self.await_probes();
         }
         self.pass_all(out, unanswered);
@@ -101,6 +108,7 @@ impl<A: App> Seat<A> {
         // This node takes the position of these answers, so its state must have their changes.
         if let Some(apps) = self.apps.as_mut().filter(|apps| !apps.leads()) {
             for piece in refused.iter().filter_map(|it| Piece::decode(Checkpoint::sent_by(it)?.1)) {
+                mark!(winner_applies_refused_changes);
                 apps.follow_checkpoint(cx!(self, out), piece);
             }
         }

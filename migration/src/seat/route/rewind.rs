@@ -61,6 +61,7 @@ impl<A: App> Seat<A> {
             return;
         }
         let rewinds = self.delivery.end_keeping(is_deposed && rewind == Rewind::Ready);
+        mark!(deposed_owner_rewinds, rewinds);
         // A node that no longer leads may already wait for the last changes of the next hand-over.
         if rewinds && self.leads_apps() {
             self.stop_leading(out);

@@ -129,6 +129,10 @@ impl<A: App> Seat<A> {
                 self.drive_by_switch(out, SwitchEvent::RoleReply(asked))
             }
             Some(Request::Role) => {
+                mark!(
+                    move_opens_during_take_over,
+                    role == Role::Master && self.view.log.running.is_some()
+                );
                 // A migration that has waited for this take-over must not find a slave.
                 self.view.show(out, |status| status.role = role);
                 self.end_role_request(out, Event::Seen(role, generation_id));

@@ -1,0 +1,182 @@
+//! Rare cases that once broke a promise. Each test has the name of the `mark!` that it must reach.
+
+use migration::delivery::Delivery::{AtLeastOnce, BestEffort, ExactlyOnce};
+use migration::ownership::Level;
+use migration::ownership::Protocol::{Direct, Erc, ErcE2sS2e};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use worlds::sim::Workload::{self, Answers, Apps, Guest};
+use worlds::sim::{self, Fault, Scenario, Tally};
+
+/// Calls `run` with each seed from `first` on, until one reaches the mark. All runs must pass.
+macro_rules! reach {
+    ($mark:ident, $first:expr, $run:expr) => {
+        let seed = ($first..$first + MAX_RUNS).find(|&seed| {
+            let mut has_passed = false;
+            // The check reports a missed mark only by a panic.
+            let check = catch_unwind(AssertUnwindSafe(|| {
+                cov_mark::check!($mark);
+                $run(seed);
+                has_passed = true;
+            }));
+            assert!(has_passed, "seed {seed} fails");
+            check.is_ok()
+        });
+        println!("seed {} reaches the mark", seed.expect("some seed reaches the mark"));
+    };
+}
+
+macro_rules! cases {
+    ($($mark:ident: $first:literal, $run:expr;)*) => {$(
+        #[test]
+        #[ignore = "test-all: slow"]
+        fn $mark() {
+            reach!($mark, $first, $run);
+        }
+    )*};
+}
+
+cases! {
+    new_standby_offers_again: 53_004_680, runs(usual(Answers));
+    winner_has_seen_no_checkpoint: 123_022_615, runs(usual(Answers));
+    new_standby_doubts_its_state: 80_063_188, runs(usual(Apps));
+    candidate_cannot_serve: 30_005_969, runs(crashes(Apps));
+    deposed_source_hands_over_positions: 3_108, runs(crashes(Apps));
+    last_message_overtakes_last_checkpoint: 30_006_296, runs(crashes(Apps));
+    owner_returns_before_it_is_replaced: 30_006_296, runs(crashes(Apps));
+    unfenced_owner_leaves_before_it_answers: 9, runs(crashes(Apps));
+    deposed_owner_sends_refused_answers_again: 8_010_610, runs(everyday(Apps));
+    move_opens_during_take_over: 11_010_362, runs(everyday(Apps));
+    replay_replaces_refused_answers: 4_011_132, runs(everyday(Apps));
+    doubted_answer_is_confirmed: 41_002_686, runs(usual(Guest));
+    fresh_start_is_cut_short: 81_058_880, runs(usual(Guest));
+    fresh_start_spares_used_flows: 81_058_880, runs(usual(Guest));
+    guest_follows_unseen_packet_ins: 131_017_521, runs(usual(Guest));
+    guest_gets_switch_in_warm_up: 999, runs(usual(Guest));
+    guest_is_invited_before_the_log_knows: 71_002_010, runs(usual(Guest));
+    guest_of_candidate_is_not_ready: 51_001_535, runs(usual(Guest));
+    guest_of_source_restarts_after_the_cut: 41_003_378, runs(usual(Guest));
+    node_without_guest_offers_copies: 101_001_143, runs(usual(Guest));
+    owner_dies_in_fresh_start: 71_011_422, runs(usual(Guest));
+    fresh_start_is_refused: 3_895, runs(lost_sessions(Guest));
+    guest_hangs_while_it_answers_copies: 193, runs(lost_sessions(Guest));
+    offer_leaves_packet_ins_to_guest: 15, runs(lost_sessions(Guest));
+    unfenced_owner_loses_guest: 36, runs(lost_sessions(Guest));
+    node_stalls_while_guest_answers_copies: 31_002_778, runs(crashes(Guest));
+    source_has_new_session_and_guest: 31_002_778, runs(crashes(Guest));
+    take_over_awaits_unlisted_node: 10_097_697, runs(crashes(Guest));
+    winner_has_new_guest: 5_092_805, runs(crashes(Guest));
+    former_owner_is_invited_before_it_knows: 8_029_543, runs(everyday(Guest));
+    guest_has_answered_through_another_owner: 15, runs(everyday(Guest));
+    loser_has_refused_answers: 8_029_317, runs(everyday(Guest));
+    move_finds_bare_switch: 9, runs(everyday(Guest));
+    only_earlier_answers_are_in_doubt: 4_020_952, runs(everyday(Guest));
+    owner_gets_role_behind_early_marker: 10_020_723, runs(everyday(Guest));
+    refused_answers_of_guest_are_abandoned: 5_022_497, runs(everyday(Guest));
+    direct_move_leaves_only_refused_changes: 2_119, assert_same_history;
+    unfenced_owner_loses_application: 3_066, assert_same_history;
+    copies_precede_first_position: 8_077_740, runs(everyday(Answers));
+    gate_holds_more_than_the_copies: 8_079_052, runs(everyday(Answers));
+    interrupted_owner_keeps_refused_answers: 2_100_676, runs(everyday(Answers));
+    owner_reads_of_another_master: 2_100_631, runs(everyday(Answers));
+    winner_takes_position_of_refused_answers: 2_101_162, runs(everyday(Answers));
+    candidate_asks_for_state: 1, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
+    restarted_owner_lacks_state: 36, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
+    master_asks_to_be_equal: 9_140_633, runs(Scenario { delivery: ExactlyOnce, ..everyday(Apps) });
+    deposed_owner_rewinds: 3_030_112,
+        runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
+    returning_owner_counts_versions_anew: 3_030_943,
+        runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
+    winner_applies_refused_changes: 9_031_723,
+        runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
+    winner_confirms_backlog_that_it_cannot_adopt: 9_031_723,
+        runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
+    new_standby_finds_none_in_step: 67,
+        runs(Scenario { protocol: Some(Direct), ..everyday(Guest) });
+    winner_has_new_session: 3, runs(Scenario { protocol: Some(Direct), ..everyday(Guest) });
+    backup_sends_earlier_packet_ins: 500_082, runs(Scenario {
+        delivery: BestEffort,
+        level: Level::THIRD,
+        protocol: Some(Erc),
+        faults: 3,
+        ..usual(Answers)
+    });
+    source_has_passed_the_marker: 168, runs(Scenario {
+        delivery: BestEffort,
+        level: Level::THIRD,
+        protocol: Some(ErcE2sS2e),
+        migrations: 30,
+        faults: 0,
+        ..usual(Answers)
+    });
+    target_follows_another_master: 3_369,
+        runs(Scenario { everyday: true, delivery: ExactlyOnce, ..usual(Answers) });
+    former_owner_is_asked_for_dropped_copies: 3_976,
+        runs(Scenario { faults: 3, ..crashes(Answers) });
+    winner_loses_role_before_it_answers: 8_062_434,
+        runs(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) });
+    refused_answers_are_bundled_again: 6_160_478,
+        runs(Scenario { delivery: ExactlyOnce, faults: 4, ..crashes(Answers) });
+    source_offers_copies_after_refused_answers: 6_160_478,
+        runs(Scenario { delivery: ExactlyOnce, faults: 4, ..crashes(Answers) });
+}
+
+#[test]
+fn an_owner_that_returns_before_it_is_replaced_loses_nothing() {
+    let one_move = Scenario { migrations: 1, faults: 1, protocol: Some(Erc), ..usual(Answers) };
+    for (fault, first) in [(Fault::ChannelLost, 282), (Fault::Kill, 857)] {
+        for delivery in [AtLeastOnce, ExactlyOnce] {
+            let run = runs(Scenario { only: Some(fault), delivery, ..one_move.clone() });
+            let assert_no_loss = |seed| {
+                let tally = run(seed);
+                assert_eq!((tally.lost, tally.gaps), (0, 0), "{fault:?}, {delivery}");
+            };
+            reach!(owner_returns_before_it_is_replaced, first, assert_no_loss);
+        }
+    }
+}
+
+/// These runs once failed, but it is not known which rule each needs, so they have no mark.
+#[test]
+#[ignore = "test-all: slow"]
+fn runs_without_a_mark_keep_the_promises() {
+    for (scenario, seeds) in [
+        (usual(Answers), &[8_110_323][..]),
+        (crashes(Answers), &[33_002_709]),
+        (Scenario { faults: 3, ..crashes(Answers) }, &[2_028]),
+        (everyday(Answers), &[8_079_216]),
+        (usual(Guest), &[71_000_986, 71_001_753, 81_003_505, 121_008_950, 151_005_021]),
+        (crashes(Guest), &[3_090_119]),
+        (everyday(Guest), &[3_020_195, 3_020_308, 4_020_609]),
+    ] {
+        for &seed in seeds {
+            super::assert_passes(&Scenario { seed, ..scenario.clone() });
+        }
+    }
+}
+
+/// Returns a function that runs the scenario with a seed, and asserts the promises.
+fn runs(scenario: Scenario) -> impl Fn(u64) -> Tally {
+    move |seed| super::assert_passes(&Scenario { seed, ..scenario.clone() })
+}
+
+fn assert_same_history(seed: u64) {
+    assert_eq!(sim::histories::compare(seed, ExactlyOnce).differences, [""; 0]);
+}
+
+fn usual(workload: Workload) -> Scenario {
+    Scenario { workload, ..Scenario::default() }
+}
+
+fn crashes(workload: Workload) -> Scenario {
+    Scenario { power_cuts: true, ..usual(workload) }
+}
+
+fn everyday(workload: Workload) -> Scenario {
+    Scenario { everyday: true, ..crashes(workload) }
+}
+
+fn lost_sessions(workload: Workload) -> Scenario {
+    Scenario { only: Some(Fault::ChannelLost), ..usual(workload) }
+}
+
+const MAX_RUNS: u64 = 3_000;
