@@ -116,6 +116,7 @@ fn parse(bytes: &[u8]) -> Result<Archive, (&'static str, Flaw)> {
     let (header, state) =
         rest.split_at_checked(header_len).ok_or_else(|| description(Flaw::Truncated))?;
     let (Header { origin, state_digest, state_len }, rest) = with_rest::<PLACES>(header)
+        .or_else(|_| with_rest::<3>(header))
         .or_else(|_| with_rest::<2>(header))
         .or_else(|_| with_rest::<1>(header))
         .or_else(|_| with_rest::<0>(header))
@@ -206,6 +207,7 @@ pub(super) mod tests {
             let bytes = match Level(level) {
                 Level::THIRD => file(Level::FIRST, &(header, rest), &state),
                 Level::FOURTH => file(Level::FIRST, &(header, [vec![], rest]), &state),
+                Level::FIFTH => file(Level::FIRST, &(header, [vec![], vec![], rest]), &state),
                 _ => panic!("add the form of level {level}"),
             };
             assert_eq!(Archive::from_bytes(&bytes.unwrap()).unwrap(), archive);

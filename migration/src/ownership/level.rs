@@ -29,8 +29,10 @@ impl Level {
     pub const FOURTH: Self = Self(4);
     /// Release 0.5.
     pub const FIFTH: Self = Self(5);
+    /// Release 0.6.
+    pub const SIXTH: Self = Self(6);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self::FIFTH;
+    pub const NEWEST: Self = Self::SIXTH;
 }
 
 impl Default for Level {

@@ -18,7 +18,7 @@ use std::path::Path;
 use tracer::Shapes;
 
 /// The highest level that a release has.
-const RELEASED: u32 = 4;
+const RELEASED: u32 = 5;
 
 /// Types that are stored or sent, each with all that it is made of.
 #[derive(Debug, Default)]

@@ -12,6 +12,8 @@ pub const SECOND: &str = "8a06a6d";
 pub const THIRD: &str = "018b657e";
 /// The commit of release 0.4.
 pub const FOURTH: &str = "b72aab77";
+/// The commit of release 0.5.
+pub const FIFTH: &str = "0178b95d";
 
 /// Returns the `baton` that was released at `commit`; building it takes minutes, once.
 pub async fn baton(commit: &str) -> Result<PathBuf, Failure> {

@@ -61,7 +61,9 @@ async fn the_client_of_each_release_saves_the_whole_state() {
     }
     let declared = expect(&lab.cluster, "flow list", DONE).await.json["switches"].take();
     let mut files = vec![];
-    for release in [released::FIRST, released::SECOND, released::THIRD, released::FOURTH] {
+    for release in
+        [released::FIRST, released::SECOND, released::THIRD, released::FOURTH, released::FIFTH]
+    {
         let old = released::baton(release).await.unwrap();
         let file = text(&folder.path().join(release));
         for verb in ["save", "verify"] {
@@ -86,13 +88,15 @@ async fn the_client_of_each_release_saves_the_whole_state() {
 /// An older client decodes the records of moves itself, so they may hold nothing that it does not know.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: needs released programs"]
-async fn the_client_of_the_last_release_saves_the_record_of_a_race() {
-    let old = released::baton(released::FOURTH).await.unwrap();
+async fn older_clients_save_the_record_of_a_race() {
     let lab = start_with(1, Options { nodes: 4, ..long_leases() }).await;
     expect(&lab.cluster, "migrate s1 --auto", DONE).await;
-    let file = text(&lab.cluster.directory().unwrap().join("race.snapshot"));
-    lab.cluster.baton_by(&old, &["snapshot", "save", &file]).await.unwrap().done().unwrap();
-    expect(&lab.cluster, &format!("snapshot verify {file}"), DONE).await;
+    for release in [released::FOURTH, released::FIFTH] {
+        let old = released::baton(release).await.unwrap();
+        let file = text(&lab.cluster.directory().unwrap().join(release));
+        lab.cluster.baton_by(&old, &["snapshot", "save", &file]).await.unwrap().done().unwrap();
+        expect(&lab.cluster, &format!("snapshot verify {file}"), DONE).await;
+    }
 }
 
 fn text(path: &Path) -> String {

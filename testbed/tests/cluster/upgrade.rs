@@ -22,6 +22,7 @@ const V0_1: Release = Release { version: "0.1", commit: released::FIRST, level: 
 const V0_2: Release = Release { version: "0.2", commit: released::SECOND, level: 2, switches: 8 };
 const V0_3: Release = Release { version: "0.3", commit: released::THIRD, level: 3, switches: 8 };
 const V0_4: Release = Release { version: "0.4", commit: released::FOURTH, level: 4, switches: 9 };
+const V0_5: Release = Release { version: "0.5", commit: released::FIFTH, level: 5, switches: 9 };
 
 /// Makes one test for each of these releases from each of these functions.
 macro_rules! for_releases {
@@ -39,13 +40,13 @@ macro_rules! for_releases {
 }
 
 for_releases! {
-    [from_0_1: V0_1, from_0_2: V0_2, from_0_3: V0_3, from_0_4: V0_4]
+    [from_0_1: V0_1, from_0_2: V0_2, from_0_3: V0_3, from_0_4: V0_4, from_0_5: V0_5]
     data_opens_whole,
     a_snapshot_founds_a_cluster,
 }
 
 for_releases! {
-    [from_0_4: V0_4]
+    [from_0_5: V0_5]
     #[ignore = "test-all: needs released programs"]
     nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost,
     #[ignore = "test-all: needs released programs"]
@@ -259,8 +260,8 @@ async fn data_opens_whole(release: Release) {
         ("connections", "connection list"),
     ];
     let third = [("settings", "cluster show"), ("export", "export")];
-    // What the fourth level adds is in the settings and the export.
-    let levels = [&first[..], &second, &third, &[]];
+    // What later levels add is in the settings and the export.
+    let levels = [&first[..], &second, &third, &[], &[]];
     for (part, line) in levels[..release.level as usize].concat() {
         assert!(printed[part].is_object(), "{part}");
         let what = format!("{part} as before: {}", printed[part]);
@@ -279,6 +280,8 @@ fn holds(found: &Value, wanted: &Value) -> bool {
             let is_race = wanted.get("candidates").is_some_and(|it| items(it).count() > 1);
             lasting.all(|(key, value)| match (key.as_str(), found.get(key)) {
                 (_, None) => false,
+                // From release 0.5 on, the phases of a migration are as they are today.
+                (_, Some(time)) if wanted.contains_key("open_us") => time == value,
                 // Earlier releases left out the time before the invitation, a winner's wait after its first proposal, and the
                 // messages of losers.
                 ("take_over_us", Some(took)) => took.as_u64() >= value.as_u64(),
@@ -339,7 +342,7 @@ mod long {
     use super::*;
 
     for_releases! {
-        [from_0_1: V0_1, from_0_2: V0_2, from_0_3: V0_3]
+        [from_0_1: V0_1, from_0_2: V0_2, from_0_3: V0_3, from_0_4: V0_4]
         #[ignore = "long: needs released programs"]
         nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost,
         #[ignore = "long: needs released programs"]
