@@ -7,6 +7,7 @@
 use std::any::Any;
 use std::future::{pending, poll_fn};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::pin::Pin;
 use std::sync::LazyLock;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -21,6 +22,8 @@ impl Tasks {
     where
         F: Future<Output: Send> + Send + 'static,
     {
+        // With `dyn`, tokio's code for tasks is compiled once for each result instead of each caller.
+        let task: Pin<Box<dyn Future<Output = F::Output> + Send>> = Box::pin(task);
         tokio::spawn(self.named(name, task))
     }
 

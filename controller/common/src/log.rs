@@ -155,7 +155,8 @@ impl Log {
 
     /// Spawns a supervised task on the log's runtime, where a busy API cannot delay it.
     pub fn spawn(&self, name: &str, task: impl Future<Output = ()> + Send + 'static) {
-        self.runtime.spawn(self.consensus.tasks().named(name, task));
+        let _runtime = self.runtime.enter();
+        self.consensus.tasks().spawn(name, task);
     }
 
     /// Proposes `op` without waiting for the result.

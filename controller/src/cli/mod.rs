@@ -127,7 +127,7 @@ fn execute(
         connected = Some(block_on(switch::resolve(&common, connected, &mut switches))?);
     }
     let needs_names = bridge_names::are_needed(&verb);
-    let client = async {
+    let connecting = async {
         let mut client = match connected {
             Some(client) => client,
             None => connect(&common).await?,
@@ -137,6 +137,7 @@ fn execute(
         }
         Ok(client)
     };
+    let client = || block_on(connecting);
     match verb {
         Verb::Context(verb) => context::execute(&common, explicit, verb),
         Verb::Run(args) => run::run(args, program),
@@ -163,50 +164,42 @@ fn execute(
         Verb::Balance(BalanceVerb::Replay { file }) => balance::replay(&common, &file),
         Verb::Doctor => block_on(doctor::doctor(&common)),
         Verb::SupportBundle(args) => block_on(support::save(&common, &args)),
-        Verb::Status { watch: false } => with(client, |it| status::status(it, &common)),
-        Verb::Status { watch: true } => with(client, |it| status::watch(it, &common)),
-        Verb::Top(args) => with(client, |it| top::top(it, &common, &args)),
-        Verb::Node(verb) => with(client, |it| node::execute(it, &common, verb)),
-        Verb::App(verb) => with(client, |it| apps::execute(it, &common, verb)),
+        Verb::Status { watch: false } => block_on(status::status(client()?, &common)),
+        Verb::Status { watch: true } => block_on(status::watch(client()?, &common)),
+        Verb::Top(args) => block_on(top::top(client()?, &common, &args)),
+        Verb::Node(verb) => block_on(node::execute(client()?, &common, verb)),
+        Verb::App(verb) => block_on(apps::execute(client()?, &common, verb)),
         Verb::Schedule(ScheduleVerb::Simulate(args)) => schedule::simulate(&common, &args),
         Verb::Schedule(ScheduleVerb::Show { svg }) => {
-            with(client, |it| schedule::show(it, &common, svg))
+            block_on(schedule::show(client()?, &common, svg))
         }
-        Verb::Cluster(verb) => with(client, |it| settings::execute(it, &common, verb)),
-        Verb::Switch(verb) => with(client, |it| switch::execute(it, &common, verb)),
-        Verb::Host(HostVerb::List) => with(client, |it| hosts::hosts(it, &common)),
-        Verb::Host(HostVerb::Forget(args)) => with(client, |it| hosts::forget(it, &common, args)),
-        Verb::Rule(verb) => with(client, |it| policy::rules(it, &common, verb)),
-        Verb::Forwarding(args) => with(client, |it| policy::forwarding(it, &common, args)),
+        Verb::Cluster(verb) => block_on(settings::execute(client()?, &common, verb)),
+        Verb::Switch(verb) => block_on(switch::execute(client()?, &common, verb)),
+        Verb::Host(HostVerb::List) => block_on(hosts::hosts(client()?, &common)),
+        Verb::Host(HostVerb::Forget(args)) => block_on(hosts::forget(client()?, &common, args)),
+        Verb::Rule(verb) => block_on(policy::rules(client()?, &common, verb)),
+        Verb::Forwarding(args) => block_on(policy::forwarding(client()?, &common, args)),
         Verb::Link(LinkVerb::Forget(args)) => {
-            with(client, |it| hosts::forget_link(it, &common, args))
+            block_on(hosts::forget_link(client()?, &common, args))
         }
-        Verb::Link(LinkVerb::List) => with(client, |it| hosts::links(it, &common)),
-        Verb::Path(args) => with(client, |it| hosts::path(it, &common, args)),
-        Verb::Why(args) => with(client, |it| why::why(it, &common, args)),
+        Verb::Link(LinkVerb::List) => block_on(hosts::links(client()?, &common)),
+        Verb::Path(args) => block_on(hosts::path(client()?, &common, args)),
+        Verb::Why(args) => block_on(why::why(client()?, &common, args)),
         Verb::Apply(args) => block_on(apply::apply(&common, args)),
-        Verb::Export { view } => with(client, |it| export::export(it, &common, view)),
-        Verb::Connect(args) => with(client, |it| connection::connect(it, &common, args)),
-        Verb::Connection(verb) => with(client, |it| connection::execute(it, &common, verb)),
-        Verb::Flow(verb) => with(client, |it| foreign::execute(it, &common, verb)),
-        Verb::Group(verb) => with(client, |it| declared::execute(it, &common, Group, verb)),
-        Verb::Meter(verb) => with(client, |it| declared::execute(it, &common, Meter, verb)),
-        Verb::Port(verb) => with(client, |it| declared::execute(it, &common, Port, verb)),
-        Verb::Migrate(args) => with(client, |it| migrate::migrate(it, &common, &args)),
-        Verb::Migration(verb) => with(client, |it| migration::execute(it, &common, verb)),
-        Verb::Balance(verb) => with(client, |it| balance::execute(it, &common, verb)),
-        Verb::Placement => with(client, |it| placement::show(it, &common)),
-        Verb::Upgrade(verb) => with(client, |it| upgrade::execute(it, &common, verb)),
-        Verb::Audit(verb) => with(client, |it| audit::execute(it, &common, verb)),
+        Verb::Export { view } => block_on(export::export(client()?, &common, view)),
+        Verb::Connect(args) => block_on(connection::connect(client()?, &common, args)),
+        Verb::Connection(verb) => block_on(connection::execute(client()?, &common, verb)),
+        Verb::Flow(verb) => block_on(foreign::execute(client()?, &common, verb)),
+        Verb::Group(verb) => block_on(declared::execute(client()?, &common, Group, verb)),
+        Verb::Meter(verb) => block_on(declared::execute(client()?, &common, Meter, verb)),
+        Verb::Port(verb) => block_on(declared::execute(client()?, &common, Port, verb)),
+        Verb::Migrate(args) => block_on(migrate::migrate(client()?, &common, &args)),
+        Verb::Migration(verb) => block_on(migration::execute(client()?, &common, verb)),
+        Verb::Balance(verb) => block_on(balance::execute(client()?, &common, verb)),
+        Verb::Placement => block_on(placement::show(client()?, &common)),
+        Verb::Upgrade(verb) => block_on(upgrade::execute(client()?, &common, verb)),
+        Verb::Audit(verb) => block_on(audit::execute(client()?, &common, verb)),
     }
-}
-
-/// Connects to the cluster, and runs a command with the client.
-fn with<F: Future<Output = Result<(), Failure>>>(
-    client: impl Future<Output = Result<Client, Failure>>,
-    command: impl FnOnce(Client) -> F,
-) -> Result<(), Failure> {
-    block_on(async { command(client.await?).await })
 }
 
 async fn connect(common: &Common) -> Result<Client, Failure> {

@@ -37,19 +37,43 @@ pub(super) fn show<T: Serialize>(
     record: &T,
     text: impl FnOnce(&T) -> String,
 ) -> Result<(), Failure> {
-    let json = || serde_json::to_string(record).map_err(unprintable);
+    show_any(format, record, Box::new(|| text(record)))
+}
+
+/// Does the work of [`show`], and is compiled only once.
+fn show_any(
+    format: Format,
+    record: &dyn Record,
+    text: Box<dyn FnOnce() -> String + '_>,
+) -> Result<(), Failure> {
+    let json = || record.json().map_err(unprintable);
     match format {
-        Format::Table | Format::Wide => data(&visible(&text(record), Place::Lines)),
+        Format::Table | Format::Wide => data(&visible(&text(), Place::Lines)),
         Format::Json => data(&visible(&(json()? + "\n"), Place::Json)),
         Format::Csv => csv(spreadsheet::Table::of_json("null", &json()?)),
         Format::Yaml => {
-            let yaml = serde_norway::to_string(record).map_err(unprintable)?;
+            let yaml = record.yaml().map_err(unprintable)?;
             match visible(&yaml, Place::Lines) {
                 Cow::Borrowed(yaml) => data(yaml),
                 // JSON is also YAML (YAML 1.2 §1.3), and can escape any character.
                 Cow::Owned(_) => data(&visible(&(json()? + "\n"), Place::Json)),
             }
         }
+    }
+}
+
+trait Record {
+    fn json(&self) -> serde_json::Result<String>;
+    fn yaml(&self) -> serde_norway::Result<String>;
+}
+
+impl<T: Serialize> Record for T {
+    fn json(&self) -> serde_json::Result<String> {
+        serde_json::to_string(self)
+    }
+
+    fn yaml(&self) -> serde_norway::Result<String> {
+        serde_norway::to_string(self)
     }
 }
 
@@ -129,7 +153,7 @@ pub(super) fn table<const N: usize>(
     header: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,
 ) -> String {
-    draw(header, rows)
+    draw(&header, &mut rows.into_iter().map(Vec::from))
 }
 
 /// A column of a table: its header, and the cell that an item has in it.
@@ -137,19 +161,22 @@ pub(super) type Column<T> = (&'static str, fn(&T) -> String);
 
 /// Returns a [`table`] with a row for each item. Only the wide format has the columns whose header starts with `+`.
 pub(super) fn columns<T>(format: Format, items: &[T], columns: &[Column<T>]) -> String {
-    let shown =
-        columns.iter().filter(|(header, _)| format == Format::Wide || !header.starts_with('+'));
-    let rows = items.iter().map(|item| shown.clone().map(|(_, cell)| cell(item)));
-    draw(shown.clone().map(|(header, _)| header.trim_start_matches('+')), rows)
+    let (mut headers, mut rows) = (Vec::new(), vec![Vec::new(); items.len()]);
+    for (header, cell) in columns {
+        if format == Format::Wide || !header.starts_with('+') {
+            headers.push(header.trim_start_matches('+'));
+            for (row, item) in rows.iter_mut().zip(items) {
+                row.push(cell(item));
+            }
+        }
+    }
+    draw(&headers, &mut rows.into_iter())
 }
 
-fn draw<'a>(
-    header: impl IntoIterator<Item = &'a str>,
-    rows: impl IntoIterator<Item: IntoIterator<Item = String>>,
-) -> String {
+fn draw(header: &[&str], rows: &mut dyn Iterator<Item = Vec<String>>) -> String {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Disabled);
-    table.set_header(Vec::from_iter(header));
+    table.set_header(header);
     for row in rows {
         table.add_row(row.into_iter().map(|text| cell_of(&text)));
     }

@@ -52,7 +52,10 @@ impl Page {
         if *self == Self::default() {
             return serde_json::to_string(reply);
         }
-        let mut reply = serde_json::to_value(reply)?;
+        Ok(self.select(serde_json::to_value(reply)?))
+    }
+
+    fn select(&self, mut reply: Value) -> String {
         let fields = reply.as_object_mut();
         if let Some(list) = fields.and_then(|it| it.values_mut().find_map(Value::as_array_mut)) {
             list.retain(|item| {
@@ -61,7 +64,7 @@ impl Page {
             list.drain(..self.offset.min(list.len()));
             list.truncate(self.limit.unwrap_or(usize::MAX));
         }
-        Ok(reply.to_string())
+        reply.to_string()
     }
 }
 

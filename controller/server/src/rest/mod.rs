@@ -32,11 +32,11 @@ use baton_node::audit::Audit;
 use baton_node::transport::grpc::Caller;
 use baton_proto::{MAX_BULK_REQUEST, MAX_REQUEST};
 use list::Page;
-use prost::Message;
+use request::Message;
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use std::sync::Arc;
-use tonic::Status;
+use tonic::metadata::MetadataMap;
+use tonic::{Extensions, Status};
 
 impl Route {
     /// Returns the default values of request fields, the same as on the command line.
@@ -80,26 +80,34 @@ struct Route {
 
 impl Rest {
     /// Parses and authorizes a request.
-    async fn authorize<Q>(
+    async fn authorize<Q: Message + Default>(
         &self,
         route: Route,
         request: axum::extract::Request,
-    ) -> Result<(tonic::Request<Q>, Page), Status>
-    where
-        Q: DeserializeOwned + Serialize + Message + Default,
-    {
+    ) -> Result<(tonic::Request<Q>, Page), Status> {
+        let mut message = Q::default();
+        let (caller, page) = self.authorize_into(&mut message, route, request).await?;
+        Ok((tonic::Request::from_parts(MetadataMap::new(), caller, message), page))
+    }
+
+    /// Does the same for every type of message. The extensions name the caller.
+    async fn authorize_into(
+        &self,
+        message: &mut dyn Message,
+        route: Route,
+        request: axum::extract::Request,
+    ) -> Result<(Extensions, Page), Status> {
         origin::check(&request)?;
         let caller = request.extensions().get::<Caller>().cloned();
-        let read = request::read::<Q>(route, request, &self.service.0).await;
-        let encoded = || read.as_ref().map(|read| read.0.encode_to_vec()).unwrap_or_default();
+        let page = request::read(route, request, &self.service.0, message).await;
+        let encoded = || if page.is_ok() { message.encoded() } else { Vec::new() };
         let summary = || summarize(route.method, &encoded()).unwrap_or_default();
         permit(&self.audit, caller.as_ref(), route.method, summary)?;
-        let (message, page) = read?;
-        let mut request = tonic::Request::new(message);
+        let mut extensions = Extensions::new();
         if let Some(caller) = caller {
-            request.extensions_mut().insert(caller);
+            extensions.insert(caller);
         }
-        Ok((request, page))
+        Ok((extensions, page?))
     }
 
     /// Answers a request with one message.
@@ -108,20 +116,18 @@ impl Rest {
         route: Route,
         request: axum::extract::Request,
         call: impl FnOnce(Arc<Service>, tonic::Request<Q>) -> F,
-    ) -> Response
+    ) -> Result<Response, Status>
     where
-        Q: DeserializeOwned + Serialize + Message + Default,
+        Q: Message + Default,
         R: Serialize,
         F: Future<Output = Result<tonic::Response<R>, Status>>,
     {
-        let answer = async {
-            let (request, page) = self.authorize(route, request).await?;
-            let reply = call(self.service, request).await?.into_inner();
-            page.render(&reply).map_err(|error| Status::internal(error.to_string()))
-        };
-        match answer.await {
-            Ok(text) => ([(header::CONTENT_TYPE, "application/json")], text).into_response(),
-            Err(status) => problem::of(&status),
-        }
+        let (request, page) = self.authorize(route, request).await?;
+        json(page.render(call(self.service, request).await?.get_ref()))
     }
+}
+
+fn json(text: serde_json::Result<String>) -> Result<Response, Status> {
+    let text = text.map_err(|error| Status::internal(error.to_string()))?;
+    Ok(([(header::CONTENT_TYPE, "application/json")], text).into_response())
 }

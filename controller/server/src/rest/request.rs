@@ -14,28 +14,56 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use tonic::Status;
 
-/// Reads and validates a request; returns its message and the requested part of a list.
-pub(super) async fn read<Q: DeserializeOwned + Serialize>(
+/// The steps of reading that depend on the type of a message. All others are compiled only once.
+pub(super) trait Message: Send + Sync {
+    /// Replaces the message by that in the query of `uri`, and returns all its fields.
+    fn read_query(&mut self, uri: &Uri) -> Result<Map<String, Value>, Status>;
+    /// Replaces the message by one with these fields.
+    fn read_fields(&mut self, fields: Map<String, Value>) -> serde_json::Result<()>;
+    /// Returns the message as gRPC sends it.
+    fn encoded(&self) -> Vec<u8>;
+}
+
+impl<Q: DeserializeOwned + Serialize + prost::Message> Message for Q {
+    fn read_query(&mut self, uri: &Uri) -> Result<Map<String, Value>, Status> {
+        *self = Query::try_from_uri(uri).map_err(|error| invalid("query", error))?.0;
+        fields_of(self)
+    }
+
+    fn read_fields(&mut self, fields: Map<String, Value>) -> serde_json::Result<()> {
+        *self = serde_json::from_value(Value::Object(fields))?;
+        Ok(())
+    }
+
+    fn encoded(&self) -> Vec<u8> {
+        self.encode_to_vec()
+    }
+}
+
+/// Reads a request into `message` and validates it; returns the requested part of a list.
+pub(super) async fn read(
     route: Route,
     request: Request,
     operations: &Operations,
-) -> Result<(Q, Page), Status> {
+    message: &mut dyn Message,
+) -> Result<Page, Status> {
     let (mut parts, body) = request.into_parts();
     let path = RawPathParams::from_request_parts(&mut parts, &()).await;
     let path = path.map_err(|error| invalid("path", error))?;
     // The body has arrived whole, so only its size can fail.
     let body = to_bytes(body, route.max_body()).await.map_err(|_| too_large(route.max_body()))?;
     let (path, query) = (Vec::from_iter(&path), parts.uri.query().unwrap_or_default());
-    parse(route, &path, query, &body, &|| operations.names())
+    parse_into(message, route, &path, query, &body, &|| operations.names())
 }
 
-fn parse<Q: DeserializeOwned + Serialize>(
+fn parse_into(
+    message: &mut dyn Message,
     route: Route,
     path: &[(&str, &str)],
     query: &str,
     body: &[u8],
     names: &dyn Fn() -> Names,
-) -> Result<(Q, Page), Status> {
+) -> Result<Page, Status> {
     let (resolver, no_fields) = (Resolver::new(names), Map::new());
     let schemas = openapi::request_fields(route).unwrap_or(&no_fields);
     let resolve = |part, field: &str, text: &str| {
@@ -49,12 +77,11 @@ fn parse<Q: DeserializeOwned + Serialize>(
     let query = query.collect::<Result<Vec<_>, Status>>()?;
     let query = &form_urlencoded::Serializer::new(String::new()).extend_pairs(query).finish();
     let uri = merged(route, path, query).parse::<Uri>().map_err(|error| invalid("query", error))?;
-    let Query(message) = Query::<Q>::try_from_uri(&uri).map_err(|error| invalid("query", error))?;
-    let mut fields = fields_of(&message)?;
+    let mut fields = message.read_query(&uri)?;
     let names: Vec<_> = fields.keys().map(String::as_str).collect();
     let page = Page::parse(route, query, &names)?;
     if body.iter().all(u8::is_ascii_whitespace) {
-        return Ok((message, page));
+        return Ok(page);
     }
     let malformed = |error: serde_json::Error| invalid("body", error);
     let mut body: Map<String, Value> = if route.method == "Apply" {
@@ -80,7 +107,8 @@ fn parse<Q: DeserializeOwned + Serialize>(
         }
     }
     fields.extend(body);
-    Ok((serde_json::from_value(Value::Object(fields)).map_err(malformed)?, page))
+    message.read_fields(fields).map_err(malformed)?;
+    Ok(page)
 }
 
 /// Returns a URI whose query also has the path parameters and the route's defaults.
@@ -111,6 +139,17 @@ fn fields_of(message: &impl Serialize) -> Result<Map<String, Value>, Status> {
 mod tests {
     use super::*;
     use baton_proto::admin::{self, DeclareRequest, DrainNodeRequest};
+
+    fn parse<Q: Message + Default>(
+        route: Route,
+        path: &[(&str, &str)],
+        query: &str,
+        body: &[u8],
+        names: &dyn Fn() -> Names,
+    ) -> Result<(Q, Page), Status> {
+        let mut message = Q::default();
+        parse_into(&mut message, route, path, query, body, names).map(|page| (message, page))
+    }
 
     fn drain(node: &str, query: &str, body: &str) -> Result<DrainNodeRequest, Status> {
         let route = Route { verb: "post", path: "", method: "DrainNode" };
@@ -148,7 +187,7 @@ mod tests {
 
     #[test]
     fn names_stand_for_numbers_in_the_query_and_at_every_depth_of_the_body() {
-        fn check<Q: DeserializeOwned + Serialize>(method: &'static str, query: &str, body: &str) {
+        fn check<Q: Message + Default + Serialize>(method: &'static str, query: &str, body: &str) {
             let read = |node: &str, quoted: &str, switch: &str| {
                 let route = Route { verb: "post", path: "", method };
                 let (query, body) = (

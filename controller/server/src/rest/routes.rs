@@ -6,9 +6,10 @@ use axum::extract::{Request, State};
 use axum::http::header;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{any, delete, get, post, put};
+use axum::routing::{MethodFilter, any, get, on};
 use baton_proto::admin::admin_server::Admin;
 use tonic::Status;
+use tonic::codegen::BoxFuture;
 
 macro_rules! routes {
     (
@@ -21,32 +22,18 @@ macro_rules! routes {
             $(Route { verb: stringify!($stream_verb), path: $stream_path, method: stringify!($stream_method) },)*
         ];
 
-        /// Returns the routes under `/v1/`.
-        pub(crate) fn router(rest: Rest) -> Router {
-            let router = Router::new();
-            $(
-                let route = Route { verb: stringify!($verb), path: $path, method: stringify!($method) };
-                let answer = async move |State(rest): State<Rest>, request: Request| {
-                    rest.answer(route, request, async |service, request| service.$call(request).await).await
-                };
-                let router = router.route($path, $verb(answer));
-            )*
-            $(
-                let route =
-                    Route { verb: stringify!($stream_verb), path: $stream_path, method: stringify!($stream_method) };
-                let answer = async move |State(rest): State<Rest>, request: Request| {
-                    rest.$stream(route, request).await
-                };
-                let router = router.route($stream_path, $stream_verb(answer));
-            )*
-            router
-                .route("/apps/{*path}", any(super::endpoints::call))
-                .route("/v1/openapi.json", get(describe))
-                .route("/v1/{*unknown}", any(not_found))
-                .with_state(rest)
-        }
+        /// The answer of each of [`ROUTES`], in the same order.
+        const ANSWERS: &[Answer] = &[
+            $(|rest, route, request| {
+                Box::pin(rest.answer(route, request, async |service, request| service.$call(request).await))
+            },)*
+            $(|rest, route, request| Box::pin(rest.$stream(route, request)),)*
+        ];
     };
 }
+
+/// All routes share this type, so that axum's code for a handler is compiled only once.
+type Answer = fn(Rest, Route, Request) -> BoxFuture<Response, Status>;
 
 routes! {
     messages {
@@ -106,6 +93,29 @@ routes! {
         get "/v1/declared" ListDeclared, declared;
         post "/v1/snapshot" SaveSnapshot, snapshot;
     }
+}
+
+/// Returns the routes under `/v1/`.
+pub(crate) fn router(rest: Rest) -> Router {
+    let mut router = Router::new();
+    for (&route, &answer) in ROUTES.iter().zip(ANSWERS) {
+        let handler = move |State(rest): State<Rest>, request: Request| async move {
+            answer(rest, route, request).await.unwrap_or_else(|status| problem::of(&status))
+        };
+        let verb = match route.verb {
+            "get" => MethodFilter::GET,
+            "post" => MethodFilter::POST,
+            "put" => MethodFilter::PUT,
+            "delete" => MethodFilter::DELETE,
+            other => unreachable!("no route has the verb {other}"),
+        };
+        router = router.route(route.path, on(verb, handler));
+    }
+    router
+        .route("/apps/{*path}", any(super::endpoints::call))
+        .route("/v1/openapi.json", get(describe))
+        .route("/v1/{*unknown}", any(not_found))
+        .with_state(rest)
 }
 
 /// Returns the method of the admin service that answers a request.

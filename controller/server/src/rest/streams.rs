@@ -1,6 +1,6 @@
 //! Routes of streaming methods: events, migrations, declared objects and snapshots.
 
-use super::{Rest, Route, problem};
+use super::{Rest, Route};
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header;
@@ -21,28 +21,21 @@ struct Declared {
 
 impl Rest {
     /// Streams server-sent events. Their ids are revisions, so a client can resume at another node.
-    pub(super) async fn watch(self, route: Route, request: Request) -> Response {
-        let last = request.headers().get("last-event-id").cloned();
-        let events = async {
-            let last = last.as_ref().map(|id| {
-                let revision = id.to_str().ok().and_then(|id| id.parse::<u64>().ok());
-                let wrong = || Status::invalid_argument("Last-Event-ID: expected a revision");
-                revision.ok_or_else(wrong)
-            });
-            let last = last.transpose()?;
-            let (mut request, _) = self.authorize::<proto::WatchRequest>(route, request).await?;
-            let message = request.get_mut();
-            message.since = last.or(message.since);
-            Ok::<_, Status>(self.service.watch(request).await?.into_inner())
-        };
-        match events.await {
-            Ok(events) => Sse::new(to_sse(events)).keep_alive(KeepAlive::default()).into_response(),
-            Err(status) => problem::of(&status),
-        }
+    pub(super) async fn watch(self, route: Route, request: Request) -> Result<Response, Status> {
+        let last = request.headers().get("last-event-id").map(|id| {
+            let revision = id.to_str().ok().and_then(|id| id.parse::<u64>().ok());
+            revision.ok_or_else(|| Status::invalid_argument("Last-Event-ID: expected a revision"))
+        });
+        let last = last.transpose()?;
+        let (mut request, _) = self.authorize::<proto::WatchRequest>(route, request).await?;
+        let message = request.get_mut();
+        message.since = last.or(message.since);
+        let events = self.service.watch(request).await?.into_inner();
+        Ok(Sse::new(to_sse(events)).keep_alive(KeepAlive::default()).into_response())
     }
 
     /// Moves a switch, and answers with the migration's record once it has ended.
-    pub(super) async fn migrate(self, route: Route, request: Request) -> Response {
+    pub(super) async fn migrate(self, route: Route, request: Request) -> Result<Response, Status> {
         let last = async |service: std::sync::Arc<super::Service>, request| {
             let mut records = service.migrate(request).await?.into_inner();
             let mut last = None;
@@ -56,7 +49,7 @@ impl Rest {
     }
 
     /// Lists what is declared, each switch once.
-    pub(super) async fn declared(self, route: Route, request: Request) -> Response {
+    pub(super) async fn declared(self, route: Route, request: Request) -> Result<Response, Status> {
         let all = async |service: std::sync::Arc<super::Service>, request| {
             let mut parts = service.list_declared(request).await?.into_inner();
             let mut switches: Vec<proto::ListDeclaredReply> = Vec::new();
@@ -73,19 +66,12 @@ impl Rest {
     }
 
     /// Sends the file that `baton snapshot` reads.
-    pub(super) async fn snapshot(self, route: Route, request: Request) -> Response {
-        let chunks = async {
-            let (request, _) = self.authorize::<proto::SaveSnapshotRequest>(route, request).await?;
-            Ok::<_, Status>(self.service.save_snapshot(request).await?.into_inner())
-        };
-        match chunks.await {
-            Ok(chunks) => {
-                let data = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
-                let content = [(header::CONTENT_TYPE, "application/octet-stream")];
-                (content, Body::from_stream(data)).into_response()
-            }
-            Err(status) => problem::of(&status),
-        }
+    pub(super) async fn snapshot(self, route: Route, request: Request) -> Result<Response, Status> {
+        let (request, _) = self.authorize::<proto::SaveSnapshotRequest>(route, request).await?;
+        let chunks = self.service.save_snapshot(request).await?.into_inner();
+        let data = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
+        let content = [(header::CONTENT_TYPE, "application/octet-stream")];
+        Ok((content, Body::from_stream(data)).into_response())
     }
 }
 
