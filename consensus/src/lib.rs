@@ -62,7 +62,7 @@ mod net {
 /// Messages and services of `proto/raft.proto`.
 mod proto {
     #![allow(missing_docs, unreachable_pub, unused_qualifications)]
-    tonic::include_proto!("baton.consensus.v1");
+    include!("../proto/generated/baton.consensus.v1.rs");
 }
 
 pub use audit::Audit;

@@ -11,9 +11,9 @@ pub use baton::peer::v1 as peer;
 use std::fmt;
 
 /// The admin service's methods and the JSON schemas of its messages, for the OpenAPI document.
-pub const ADMIN_SCHEMAS: &str = include_str!(concat!(env!("OUT_DIR"), "/admin.json"));
+pub const ADMIN_SCHEMAS: &str = include_str!("../generated/admin.json");
 /// `admin.proto` as an encoded `FileDescriptorSet`, for gRPC reflection.
-pub const ADMIN_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/admin.bin"));
+pub const ADMIN_DESCRIPTORS: &[u8] = include_bytes!("../generated/admin.bin");
 /// The trailer that says how far the method `Apply` came before its error.
 pub const APPLY_FAILURE: &str = "baton-failure";
 /// Bytes of a request that lists no objects. Releases before 0.3 accept no larger request of any kind.
@@ -36,21 +36,21 @@ mod baton {
     /// Between an operator and a node: `admin.proto`.
     pub mod admin {
         pub mod v1 {
-            tonic::include_proto!("baton.admin.v1");
+            include!("../generated/baton.admin.v1.rs");
         }
     }
 
     /// Between a node and a user's application: `app.proto`.
     pub mod app {
         pub mod v1 {
-            tonic::include_proto!("baton.app.v1");
+            include!("../generated/baton.app.v1.rs");
         }
     }
 
     /// Between two nodes: `peer.proto`.
     pub mod peer {
         pub mod v1 {
-            tonic::include_proto!("baton.peer.v1");
+            include!("../generated/baton.peer.v1.rs");
         }
     }
 }

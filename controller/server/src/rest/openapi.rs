@@ -11,7 +11,7 @@ pub(crate) fn document() -> &'static str {
     &DOCUMENT
 }
 
-/// Schemas and methods of the admin service; `build/schemas.rs` writes them.
+/// Schemas and methods of the admin service; `testbed/formats/tests/protobuf/schemas.rs` writes them.
 static SERVICE: LazyLock<Value> = LazyLock::new(|| {
     serde_json::from_str(baton_proto::ADMIN_SCHEMAS).expect("the build writes valid JSON")
 });
