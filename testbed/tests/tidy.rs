@@ -542,7 +542,10 @@ fn sources() -> impl Iterator<Item = (PathBuf, String)> {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let kind = path.extension().unwrap_or_default().to_string_lossy().into_owned();
-            if path.is_dir() && !["target", "generated"].contains(&name.as_str()) && !name.starts_with('.') {
+            if path.is_dir()
+                && !["target", "generated"].contains(&name.as_str())
+                && !name.starts_with('.')
+            {
                 folders.push(path);
             } else if kind == "rs" || kind == "py" {
                 files.push(path);

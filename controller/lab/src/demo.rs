@@ -62,16 +62,22 @@ pub async fn run(
     for number in 1..=options.migrations {
         loaded.answers((options.rate / 4).max(1)).await?;
         let owner = cluster.switch(loaded.dpid()).await?.owner;
-        let target = target_of(options.seed, number, owner);
-        let migrated = cluster.migrate(loaded.dpid(), target).await?;
+        let is_race = number > 1 && number == options.migrations;
+        let migrated = if is_race {
+            let candidates = Vec::from_iter(others(owner).iter().map(u64::to_string)).join(",");
+            cluster.migrate_by(loaded.dpid(), &["--candidates", &candidates]).await?
+        } else {
+            cluster.migrate(loaded.dpid(), target_of(options.seed, number, owner)).await?
+        };
         if number == 1 {
-            let chart = cluster
-                .baton(&["migration", "show", &migrated.id.to_string(), "-o", "table"])
-                .await?;
-            say(format!("\n{}", chart.stdout.trim_end()));
-            say(format!("\n{HEADINGS}"));
+            say(format!("\n{}\n\n{HEADINGS}", show(cluster, &migrated).await?.trim_end()));
         }
         say(line(&migrated));
+        if is_race {
+            let shown = show(cluster, &migrated).await?;
+            let without_chart = shown.split("\n\n").next().unwrap_or_default();
+            say(format!("\n{RACE}\n\n{without_chart}"));
+        }
         cluster.check_alive()?;
         migrations.push(migrated);
     }
@@ -96,9 +102,18 @@ pub async fn run(
     Ok(outcome)
 }
 
+async fn show(cluster: &cluster::Cluster, migrated: &Migrated) -> Result<String, Failure> {
+    let id = migrated.id.to_string();
+    Ok(cluster.baton(&["migration", "show", &id, "-o", "table"]).await?.stdout)
+}
+
+fn others(owner: Option<u64>) -> Vec<u64> {
+    (1..=3).filter(|node| Some(*node) != owner).collect()
+}
+
 /// Returns one of the three nodes that is not the owner.
 fn target_of(seed: u64, number: u32, owner: Option<u64>) -> u64 {
-    let others: Vec<u64> = (1..=3).filter(|node| Some(*node) != owner).collect();
+    let others = others(owner);
     // Some odd constant, so that neighbouring seeds differ (Knuth's multiplicative hash).
     let mixed = (seed.wrapping_add(number.into())).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
     others[(mixed % others.len() as u64) as usize]
@@ -110,14 +125,18 @@ fn line(migrated: &Migrated) -> String {
     } = migrated.phases.unwrap_or_default();
     let (id, source, winner) = (migrated.id, migrated.source, migrated.winner.unwrap_or(0));
     format!(
-        "{id:>9}  {source} -> {winner} {open_us:>9}{invite_us:>9}{drain_us:>9}{commit_us:>9}{take_over_us:>11}\
+        "{id:>9}  {source} -> {winner} {open_us:>9}{invite_us:>9}{drain_us:>9}{commit_us:>10}{take_over_us:>11}\
          {window_us:>9}{total_us:>9}{:>10}{:>10}",
         migrated.buffered, migrated.shadowed,
     )
 }
 
-/// Over [`line`]s; times in microseconds. The cut is where inviting ends and draining starts.
-const HEADINGS: &str = "migration  nodes       open   invite    drain  (commit)  take over   window    total  buffered  shadowed";
+/// Over [`line`]s. The cut is where inviting ends and draining starts.
+const HEADINGS: &str = "\
+migration  nodes       open   invite    drain  (commit)  take over   window    total  buffered  shadowed
+                         us       us       us        us         us       us       us   packets   packets";
+
+const RACE: &str = "The last move was a race (Meta-Migration): the owner invited both other nodes, and one of them won.";
 
 fn verdict(Outcome { report, migration_us, .. }: &Outcome) -> String {
     format!(

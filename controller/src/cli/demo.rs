@@ -23,10 +23,27 @@ pub(super) fn execute(format: Format, size: &Demo) -> Result<(), Failure> {
             () = lab::interruption() => Err(failed("it was interrupted".to_owned())),
         }
     })?;
+    if outcome.report.is_exactly_once() {
+        say(next_steps());
+    }
     // Scripts read the last line of `make demo`.
     out::show(format, &outcome, |outcome| format!("{}\n", serde_json::json!(outcome)))?;
     match outcome.report.is_exactly_once() {
         true => Ok(()),
         false => Err(failed("not every packet-in was answered exactly once".to_owned())),
     }
+}
+
+/// Returns commands that call the program as the user did, since it may not be in the path.
+fn next_steps() -> String {
+    let called = std::env::args_os().next().unwrap_or_else(|| "baton".into());
+    let mut baton = called.to_string_lossy().into_owned();
+    if baton.contains(|letter: char| !letter.is_alphanumeric() && !"/._-".contains(letter)) {
+        baton = format!("'{}'", baton.replace('\'', r"'\''"));
+    }
+    format!(
+        "Next, start a cluster that keeps running:\n  {baton} lab\n\
+         Then, in a second terminal, let two nodes race for a switch, and watch the cluster in a browser:\n  \
+         {baton} migrate s1 --auto=2\n  {baton} web\n"
+    )
 }
