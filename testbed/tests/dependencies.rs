@@ -128,7 +128,7 @@ fn package(line: &str) -> Option<Package> {
     let mut words = what.split(' ');
     let (name, version) = (words.next()?, words.next()?.strip_prefix('v')?);
     let whence = words.find(|word| *word != "(proc-macro)");
-    if whence.is_some_and(|it| it.starts_with(&format!("({}", root().display()))) {
+    if what.contains(&format!(" ({}", root().display())) {
         return None;
     }
     Some(Package {

@@ -10,6 +10,7 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
@@ -431,6 +432,25 @@ fn every_library_file_says_what_it_is_for() {
 }
 
 #[test]
+fn a_users_own_files_are_not_judged() {
+    let checkout = tempfile::tempdir().unwrap();
+    let ours = ["controller/mininet/baton.py", "network/src/lib.rs", "python/src/client.py"];
+    let theirs = [
+        "baton.py",
+        "mine/src/main.rs",
+        "venv/lib/pip.py",
+        "apps/examples/baton.py",
+        "python/env/pyvenv.cfg",
+        "python/env/lib/pip.py",
+    ];
+    for path in ours.iter().chain(&theirs).map(|name| checkout.path().join(name)) {
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, "").unwrap();
+    }
+    assert_eq!(sources_in(checkout.path()), ours.map(|name| (name.into(), String::new())));
+}
+
+#[test]
 fn each_rule_finds_a_planted_error() {
     let manifest = "[dependencies]\nserde = '1'\ntokio = '1'\n[build-dependencies]\ncc = '1'\n";
     assert_eq!(foreign_dependencies(manifest, "serde"), ["tokio"]);
@@ -533,28 +553,34 @@ fn code(text: &str) -> impl Iterator<Item = (usize, &str)> {
     (1..).zip(text.lines().map(|line| line.split("//").next().unwrap_or_default()))
 }
 
-/// Returns every Rust and Python file of the workspace, by its path in the workspace.
+/// Returns every Rust and Python file of the project, by its path in the workspace.
 fn sources() -> impl Iterator<Item = (PathBuf, String)> {
-    let mut folders = vec![root()];
+    static SOURCES: LazyLock<Vec<(PathBuf, String)>> = LazyLock::new(|| sources_in(&root()));
+    SOURCES.iter().cloned()
+}
+
+/// Leaves out what users add to a checkout: all beside the project's folders, Python environments, builds and copies of the plugin.
+fn sources_in(root: &Path) -> Vec<(PathBuf, String)> {
+    let crates = DEPENDENCIES.iter().filter_map(|(name, _)| name.split('/').next());
+    let tops = crates.chain(["docker", "docs", "packages", "python"]);
+    let mut open = BTreeSet::from_iter(tops.map(|name| root.join(name)));
     let mut files = vec![];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).unwrap() {
-            let path = entry.unwrap().path();
-            let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            let kind = path.extension().unwrap_or_default().to_string_lossy().into_owned();
-            if path.is_dir()
-                && !["target", "generated"].contains(&name.as_str())
-                && !name.starts_with('.')
-            {
-                folders.push(path);
-            } else if kind == "rs" || kind == "py" {
-                files.push(path);
-            }
+    while let Some(path) = open.pop_first() {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let is_foreign = name.starts_with('.')
+            || ["target", "generated"].contains(&&*name)
+            || ["pyvenv.cfg", "CACHEDIR.TAG"].iter().any(|mark| path.join(mark).exists())
+            || (name == "baton.py" && !path.ends_with("mininet/baton.py"));
+        if is_foreign {
+            continue;
+        }
+        if path.is_dir() {
+            open.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
+        } else if name.ends_with(".rs") || name.ends_with(".py") {
+            files.push((path.strip_prefix(root).unwrap().to_owned(), read(&path)));
         }
     }
-    files.sort();
-    let within = |path: &Path| path.strip_prefix(root()).unwrap().to_owned();
-    files.into_iter().map(move |path| (within(&path), read(&path)))
+    files
 }
 
 fn is_this_file(path: &Path) -> bool {

@@ -122,7 +122,8 @@ fn execute(command: Command) -> Result<bool, Box<dyn Error>> {
 /// The disks have relative paths, which are the same in each run. In memory, their syncs cost no real time.
 fn enter_temporary_folder() -> std::io::Result<TempDir> {
     const PREFIX: &str = "baton-simulator-";
-    let folder =
-        TempDir::with_prefix_in(PREFIX, "/dev/shm").or_else(|_| TempDir::with_prefix(PREFIX))?;
+    let (memory, _) = testbed::bench::environment::place(true);
+    let in_memory = memory.and_then(|memory| TempDir::with_prefix_in(PREFIX, memory).ok());
+    let folder = in_memory.map_or_else(|| TempDir::with_prefix(PREFIX), Ok)?;
     std::env::set_current_dir(&folder).map(|()| folder)
 }

@@ -38,8 +38,16 @@ impl Environment {
     }
 }
 
-/// Returns the place for nodes' data and its kind: memory if that is wanted and there is any.
+/// Returns the place for nodes' data and its kind: memory if that is wanted and there is enough.
 pub fn place(fast: bool) -> (Option<PathBuf>, &'static str) {
     let memory = Path::new("/dev/shm");
-    if fast && memory.is_dir() { (Some(memory.to_owned()), "tmpfs") } else { (None, "disk") }
+    let has_room = consensus::free_bytes(memory).is_ok_and(|free| free >= ROOM_MIB << 20);
+    if fast && memory.is_dir() && has_room {
+        (Some(memory.to_owned()), "tmpfs")
+    } else {
+        (None, "disk")
+    }
 }
+
+/// Free space that nodes need in memory: they are healthy only while 512 MiB remain.
+pub(crate) const ROOM_MIB: u64 = 640;

@@ -171,6 +171,12 @@ fn request(options: &Options) -> Result<Request, Failure> {
         true => (None, "nothing"),
         false => environment::place(options.fast_disk),
     };
+    if options.fast_disk && place.is_none() {
+        eprintln!(
+            "warning: --fast-disk needs {} MiB in /dev/shm, so the logs are on the disk; next, in Docker: --shm-size=1g",
+            environment::ROOM_MIB
+        );
+    }
     let switch = match (options.ovs, options.virtual_time) {
         (true, _) => "Open vSwitch, not under the oracle",
         (_, true) => "virtual time, without packet-ins",

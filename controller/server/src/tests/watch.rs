@@ -38,9 +38,26 @@ async fn every_watch_at_a_node_without_a_majority_ends() {
 
 #[tokio::test]
 async fn watchers_leave_room_for_other_clients() {
+    fill_with_watchers(32).await;
+}
+
+#[tokio::test]
+#[ignore = "test-all: needs 1,600 open files"]
+async fn the_connections_of_watchers_leave_room_for_other_clients() {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    let limit = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).unwrap();
+    fill_with_watchers(1).await;
+}
+
+async fn fill_with_watchers(per_connection: usize) {
     let (bench, mut watchers) = (Bench::start().await, Vec::new());
+    let mut client = bench.client().await;
     let refusal = loop {
-        match bench.client().await.watch(proto::WatchRequest::default()).await {
+        if watchers.len() % per_connection == 0 {
+            client = bench.client().await;
+        }
+        match client.watch(proto::WatchRequest::default()).await {
             Ok(watcher) => watchers.push(watcher),
             Err(status) => break status,
         }
