@@ -4,10 +4,20 @@ export CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
 MAKEFLAGS += --no-print-directory
 
+# Where cargo builds, relative to this folder if it lies within.
+TARGET = $(subst $(CURDIR)/,,$(shell $(CARGO) metadata --no-deps --format-version 1 | sed 's/.*"target_directory":"\([^"]*\)".*/\1/'))
+# One choice of packages gives one choice of features, and so one build for all targets. .cargo/inline.toml explains INLINE.
+WORKSPACE = --locked --workspace $(if $(INLINE),--config .cargo/inline.toml)
+MODELS = --locked -p worlds --test model --test sim
+# .config/nextest.toml says which tests each profile has.
+NEXTEST = PATH="$$PATH:$(CURDIR)/target/nextest/tools/bin" $(CARGO) nextest run --run-ignored only
+# Makes targets in turn, also after one has failed.
+EACH = MAKEFLAGS= make --no-print-directory --keep-going
+
 .PHONY: help demo build book image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
 .PHONY: long long-tests long-models long-scenarios long-kernel tools releases slow slow-tests doc-tests pure-tests shared-tests timed-tests models instructions
 .PHONY: lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet kernel guests apps services
-.PHONY: package wheel deb docker fuzz bench
+.PHONY: build-models nextest dist package wheel deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -15,11 +25,11 @@ help: ## List the targets
 # With --examples, cargo chooses the same features of dependencies as for the tests, so both share one build.
 # With IS_BUILT, a suite does not wait for cargo's lock, which another suite may hold.
 build: ## Build baton, testbed and simulator in target/debug
-	$(if $(IS_BUILT),,$(CARGO) build --locked --workspace --bins --examples)
+	$(if $(IS_BUILT),,$(CARGO) build $(WORKSPACE) --bins --examples)
 
 demo: ## Three controllers, virtual switches, live migrations under traffic (no root needed)
-	$(if $(IS_BUILT),,$(CARGO) build --locked -p baton)
-	target/debug/baton demo
+	$(if $(IS_BUILT),,$(CARGO) build $(WORKSPACE) --bin baton --examples)
+	"$(TARGET)/debug/baton" demo
 
 book: build ## The manual with search, in target/book/html (installs mdBook and lychee; needs micromamba)
 	testbed/book/build.sh
@@ -29,35 +39,65 @@ image: ## Container image `baton`, fully optimised (needs Docker)
 	docker/build.sh
 
 test: ## Unit tests, the simulator, a small model, old data and real clusters (no root needed)
-	testbed/test.sh
+	$(CARGO) test $(WORKSPACE) --tests --no-fail-fast
+	@echo 'All tests have passed. `make test-all` and `make long` run the ignored ones, the lints and Open vSwitch, and need root.'
 
 test-all: ## What CI runs: also lints, slow tests and the short forms of the scenarios (installs tools; needs root)
-test-rest: ## What `test-all` adds to `test`
+	$(EACH) test test-rest
+
+# Tests that judge timing come after all heavy work.
+test-rest: build ## What `test-all` adds to `test`
+	$(EACH) IS_BUILT=1 side-by-side timed-tests alone
+
 long: ## What `test-all` leaves out: full-length scenarios, campaigns, packages, the container, fuzzing (hours; needs root)
-test-all test-rest long side-by-side waiting waits-and-kernel linting computing:
-	testbed/schedule.sh $@
+	$(EACH) long-tests long-models long-scenarios long-kernel package docker fuzz
+
+side-by-side: build tools releases
+	$(EACH) IS_BUILT=1 --jobs=2 waiting computing
+
+waiting:
+	$(EACH) shared-tests waits busy
+
+# This gets the processor time that the tests in real time leave idle. Clippy comes last, because it holds cargo's lock.
+computing:
+	nice -n 19 env $(EACH) models instructions linting
+
+linting: pure-tests doc-tests lint
+
+waits-and-kernel: waits kernel
 
 stage-%:
-	testbed/schedule.sh $@
+	$(EACH) $*
 
-# The scenarios of one load, which testbed/pytest.ini explains.
-waits busy alone: build tools releases
-	testbed/scenarios.sh short $@
+# Runs the scenarios of the tier $1 and the loads $2, which testbed/pytest.ini explains, in the paths $3. Exit code 5 means that a
+# load has no scenario there.
+scenarios = code=0; $(foreach load,$2,\
+	testbed/pytest.sh -m '$1 and $(load)' --numprocesses $(WORKERS_$(load)) $3 || $(if $3,[ $$? = 5 ] ||) code=1;) exit $$code
+LOADS = waits busy alone
+WORKERS_waits = 3
+WORKERS_busy = 2
+WORKERS_alone = 0
 
-long-tests: setup releases
-	testbed/test.sh long
+$(LOADS): build tools releases
+	$(call scenarios,short,$@)
 
-long-models:
-	testbed/test.sh long-models
+long-tests: setup releases nextest
+	$(NEXTEST) $(WORKSPACE) --tests --profile long --filterset 'not binary_id(/^worlds::(model|sim)$$/)'
 
-long-scenarios: build tools
-	testbed/scenarios.sh long all
+long-models: nextest
+	$(NEXTEST) $(MODELS) --cargo-profile model --profile long
+
+long-scenarios: build tools releases
+	$(call scenarios,long,$(LOADS))
 
 long-kernel:
 	$(MAKE) kernel KERNEL_TESTS=testbed/kernel
 
 tools:
 	testbed/setup.sh --all
+
+nextest:
+	testbed/setup.sh nextest
 
 releases:
 	testbed/released.sh --all
@@ -67,13 +107,16 @@ slow: models instructions slow-tests ## The Rust tests that are slow, or need ro
 slow-tests: doc-tests pure-tests shared-tests timed-tests
 
 doc-tests:
-	$(CARGO) test --locked --workspace --doc
+	$(CARGO) test $(WORKSPACE) --doc
 
-pure-tests shared-tests timed-tests: setup releases
-	testbed/test.sh $(@:-tests=)
+pure-tests shared-tests timed-tests: setup releases nextest
+	$(NEXTEST) $(WORKSPACE) --tests --profile $(@:-tests=)
 
-models:
-	testbed/test.sh models
+build-models:
+	$(CARGO) test $(MODELS) --profile model --no-run
+
+models: nextest
+	$(NEXTEST) $(MODELS) --cargo-profile model
 
 instructions: setup ## Count the instructions of a packet-in, and compare them with the recorded counts (installs Valgrind)
 	$(CARGO) test --locked --profile model -p worlds --test instructions -- --ignored --nocapture
@@ -83,12 +126,14 @@ lint: lint-rust lint-python ## Formatting, clippy, rustdoc and Python files, war
 lint-python:
 	testbed/lint.sh
 
-# With --examples, `cargo doc` chooses the same features of dependencies as `cargo check`.
-lint-rust: export RUSTC_WORKSPACE_WRAPPER = $(CURDIR)/testbed/clippy.sh
+# With --examples, `cargo doc` chooses the same features of dependencies as `cargo check`. After `cargo clippy`, it would check
+# every crate again, so both commands get clippy through the environment.
+lint-rust: export RUSTC_WORKSPACE_WRAPPER = clippy-driver
+lint-rust: export CLIPPY_ARGS = -Dwarnings
 lint-rust:
 	$(CARGO) fmt --all --check
-	$(CARGO) check --locked --workspace --all-targets --features openflow/criterion
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --lib --examples --features openflow/criterion
+	$(CARGO) check $(WORKSPACE) --all-targets --features openflow/criterion
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(WORKSPACE) --no-deps --lib --examples --features openflow/criterion
 
 deny: ## Vulnerabilities, licences and sources of dependencies (installs cargo-deny; needs the internet)
 	testbed/deny.sh
@@ -101,22 +146,22 @@ check: test slow ## All Rust tests
 
 interop: ## Wireshark and os-ken judge the codec (installs them); a part of `check`
 	openflow/interop/setup.sh
-	$(CARGO) test --locked --workspace --test interop -- --include-ignored --nocapture
+	$(CARGO) test $(WORKSPACE) --test interop -- --include-ignored --nocapture
 
 tests:
-	$(CARGO) test --locked --workspace --no-run
+	$(CARGO) test $(WORKSPACE) --no-run
 
 mininet: setup build releases ## Real Open vSwitch and Mininet, three controller processes
 	testbed/setup.sh python
-	testbed/scenarios.sh short all mininet
+	$(call scenarios,short,$(LOADS),mininet)
 
 guests: setup build ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch (installs them)
 	testbed/guests/setup.sh
-	testbed/scenarios.sh short all guests
+	$(call scenarios,short,$(LOADS),guests)
 
 apps: setup build ## Users' applications: the tutorial outside of the checkout, and moves and kills on real Open vSwitch
 	testbed/setup.sh python
-	testbed/scenarios.sh short all tutorial.sh mininet/apps.py mininet/app_histories.py
+	$(call scenarios,short,$(LOADS),tutorial.sh mininet/apps.py mininet/app_histories.py)
 	PATH=/usr/bin:$$PATH testbed/mininet/app_examples.py
 
 services: setup build ## The five services on real Open vSwitch, at full length

@@ -16,7 +16,7 @@ import shlex
 import signal
 import subprocess
 import tempfile
-import time
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -87,12 +87,12 @@ def scenario(command: list[str]) -> Callable[..., None]:
         if has("alone") and int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1")) > 1:
             pytest.fail("it needs the whole machine, and was not run. Next: leave out -n", pytrace=False)
         limit = ["timeout", "--verbose", "--kill-after=10", str(SHORT_LIMIT_S if has("short") else 0)]
-        code, output = run([*limit, *sandbox, "env", f"MININET_TLS={int(bool(has('tls')))}", *command], request.node.nodeid)
+        code, output = run([*limit, *sandbox, "env", f"MININET_TLS={int(bool(has('tls')))}", *command])
         print(output)
         for line in re.findall(r"^(?:not run|skipped): (.*)", output, re.MULTILINE):
-            record("skips", f"{request.node.nodeid}: {line}")
+            warnings.warn(f"not run: {line}", stacklevel=1)
         if code == SKIPPED and output:
-            skip(request, output.splitlines()[-1])
+            skip(output.splitlines()[-1])
         if code != 0 or not output:
             why = f"exit code {code}" if code else "it printed nothing"
             pytest.fail(f"{why}. To run it again: testbed/pytest.sh {shlex.quote(request.node.nodeid)}", pytrace=False)
@@ -106,21 +106,19 @@ def sandbox(request: pytest.FixtureRequest) -> list[str]:
     if request.node.get_closest_marker("host"):
         return []
     if os.geteuid() != 0:
-        skip(request, "a sandbox needs root")
+        skip("a sandbox needs root")
     # Debian's Mininet belongs to Debian's Python, whatever else is first in the path.
     return [str(HERE / "sandbox.sh"), "env", f"PATH=/usr/bin:{os.environ['PATH']}"]
 
 
-def skip(request: pytest.FixtureRequest, reason: str) -> None:
+def skip(reason: str) -> None:
     if os.environ.get("CI"):
         pytest.fail(f"CI allows no skip: {reason}", pytrace=False)
-    record("skips", f"{request.node.nodeid}: {reason}")
     pytest.skip(reason)
 
 
-def run(command: list[str], name: str) -> tuple[int, str]:
-    """Returns the exit code and the output of a command, and records its time."""
-    began, before = time.monotonic(), os.times()
+def run(command: list[str]) -> tuple[int, str]:
+    """Returns the exit code and the output of a command."""
     # A process that outlives the scenario would keep a pipe open.
     with tempfile.TemporaryFile("w+", errors="replace") as output:
         process = subprocess.Popen(command, cwd=HERE.parent, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
@@ -130,15 +128,5 @@ def run(command: list[str], name: str) -> tuple[int, str]:
             # `timeout` leads a process group. A cluster that a failed scenario has left there would slow down the next ones.
             with suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGTERM)
-        after = os.times()
-        used_s = after.children_user + after.children_system - before.children_user - before.children_system
-        record("times", f"{time.monotonic() - began:.1f} s  {name} ({used_s:.0f} s of processor time)")
         output.seek(0)
         return code, output.read().strip()
-
-
-def record(file: str, line: str) -> None:
-    """Adds a line to the report of stages.sh, if that runs."""
-    if folder := os.environ.get("TEST_REPORT"):
-        with Path(folder, file).open("a") as report:
-            print(line, file=report)

@@ -3,11 +3,11 @@
 #
 #     testbed/setup.sh            Open vSwitch, Mininet, OpenSSL and promtool
 #     testbed/setup.sh SUITE...   the tools of some suites
-#     testbed/setup.sh --all      the tools of all suites
+#     testbed/setup.sh --all      the tools of the suites that CI runs
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-ALL=(pytest lint mininet interop guests page openapi python kernel)
+ALL=(nextest pytest lint mininet interop guests page openapi python)
 suites=("${@:-mininet}")
 [ "${1-}" != --all ] || suites=("${ALL[@]}")
 
@@ -52,7 +52,7 @@ for suite in "${suites[@]}"; do
         page) need /usr/bin/chromium chromium; need /usr/bin/chromedriver chromium-driver ;;
         openapi) need curl ;;
         packages) need lintian; need sudo ;;
-        pytest | lint | javascript | python | python-lowest | wheel | os-ken) ;;
+        nextest | pytest | lint | javascript | python | python-lowest | wheel | os-ken) ;;
         *) echo "error: unknown suite $suite; nothing was installed. Next: name --all, or one of ${ALL[*]}" >&2; exit 2 ;;
     esac
     [ "$suite" = mininet ] || python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
@@ -78,6 +78,7 @@ for suite in "${suites[@]}"; do
             { echo pytest==9.2.0; grep -hv '^requires' {.,python}/pyproject.toml | grep -oE '[a-z-]+>=[0-9.]+' | sort -u | tr '>' =; } |
                 venv python-lowest --no-compile --only-binary :all:
             ;;
+        nextest) cargo nextest --version >/dev/null 2>&1 || testbed/conda.sh target/nextest/tools cargo-nextest=0.9.132 ;;
         javascript) testbed/conda.sh target/javascript/tools biome=2.4.10 typescript=5.9.3 ;;
     esac
 done

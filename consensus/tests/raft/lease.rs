@@ -117,15 +117,6 @@ async fn a_lease_comes_back_only_with_what_was_decided_meanwhile() {
     cluster.stop_all().await;
 }
 
-#[test]
-#[ignore = "test-all: judges timing"]
-fn heavy_writing_interrupts_no_lease() {
-    // A busy runtime normally polls its sockets after every 61 tasks, and a renewal would wait for that at each proxy.
-    let runtime =
-        tokio::runtime::Builder::new_multi_thread().event_interval(1).enable_all().build();
-    runtime.unwrap().block_on(write_heavily());
-}
-
 async fn write_heavily() {
     // Unoptimised writers saturate the runtime, so the timeouts are scaled a second time.
     let mut cluster = Cluster::tuned(3, slow_down).await;
@@ -169,4 +160,17 @@ async fn expire_within(leases: &[Lease], limit: Duration) -> Instant {
     })
     .await;
     end
+}
+
+mod timed {
+    use super::*;
+
+    #[test]
+    #[ignore = "test-all: judges timing"]
+    fn heavy_writing_interrupts_no_lease() {
+        // A busy runtime normally polls its sockets after every 61 tasks, and a renewal would wait for that at each proxy.
+        let runtime =
+            tokio::runtime::Builder::new_multi_thread().event_interval(1).enable_all().build();
+        runtime.unwrap().block_on(write_heavily());
+    }
 }

@@ -64,28 +64,6 @@ async fn an_isolated_leader_takes_nothing_and_the_others_elect() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: judges timing"]
-async fn an_isolated_node_is_dialled_with_backoff_and_catches_up_later() {
-    let mut cluster = Cluster::start(3).await;
-    for round in 0..4 {
-        let away = cluster.leader().await;
-        cluster.isolate(away, true);
-        let new = cluster.leader_except(away).await;
-        let (start, dialled) = (Instant::now(), cluster.dialled(away));
-        for n in 0..500 {
-            cluster.node(new).propose(numbered(1_000 * round + n)).await.unwrap();
-        }
-        // Heartbeats, elections and leases ask up to forty times a second; a loop that does not wait, thousands.
-        let per_second = (cluster.dialled(away) - dialled) as f64 / start.elapsed().as_secs_f64();
-        assert!(per_second < 300.0, "dialled {per_second:.0} times a second");
-
-        cluster.isolate(away, false);
-        until("catching up", || has(cluster.node(away), 1_000 * round + 499)).await;
-    }
-    cluster.stop_all().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_follower_does_not_forward_a_leader_only_proposal() {
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
@@ -271,4 +249,31 @@ async fn a_few_large_entries_are_replaced_by_a_snapshot() {
     cluster.run(absent).await;
     until("catching up", || (100..250).all(|n| has(cluster.node(absent), n))).await;
     cluster.stop_all().await;
+}
+
+mod timed {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "test-all: judges timing"]
+    async fn an_isolated_node_is_dialled_with_backoff_and_catches_up_later() {
+        let mut cluster = Cluster::start(3).await;
+        for round in 0..4 {
+            let away = cluster.leader().await;
+            cluster.isolate(away, true);
+            let new = cluster.leader_except(away).await;
+            let (start, dialled) = (Instant::now(), cluster.dialled(away));
+            for n in 0..500 {
+                cluster.node(new).propose(numbered(1_000 * round + n)).await.unwrap();
+            }
+            // Heartbeats, elections and leases ask up to forty times a second; a loop that does not wait, thousands.
+            let per_second =
+                (cluster.dialled(away) - dialled) as f64 / start.elapsed().as_secs_f64();
+            assert!(per_second < 300.0, "dialled {per_second:.0} times a second");
+
+            cluster.isolate(away, false);
+            until("catching up", || has(cluster.node(away), 1_000 * round + 499)).await;
+        }
+        cluster.stop_all().await;
+    }
 }
