@@ -11,6 +11,7 @@ mod bad_input;
 mod balance;
 mod bench;
 mod chaos;
+mod columns;
 mod common;
 mod conditions;
 mod declared;
