@@ -124,7 +124,7 @@ instructions: setup ## Count the instructions of a packet-in, and compare them w
 lint: lint-rust lint-python ## Formatting, clippy, rustdoc and Python files, warnings denied
 
 lint-python:
-	testbed/lint.sh
+	testbed/lints/python.sh
 
 # With --examples, `cargo doc` chooses the same features of dependencies as `cargo check`. After `cargo clippy`, it would check
 # every crate again, so both commands get clippy through the environment.
@@ -136,7 +136,7 @@ lint-rust:
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(WORKSPACE) --no-deps --lib --examples --features openflow/criterion
 
 deny: ## Vulnerabilities, licences and sources of dependencies (installs cargo-deny; needs the internet)
-	testbed/deny.sh
+	testbed/lints/deny.sh
 
 setup: ## Install Open vSwitch, Mininet, Wireshark and os-ken where they are missing
 	testbed/setup.sh
@@ -161,7 +161,7 @@ guests: setup build ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch
 
 apps: setup build ## Users' applications: the tutorial outside of the checkout, and moves and kills on real Open vSwitch
 	testbed/setup.sh python
-	$(call scenarios,short,$(LOADS),tutorial.sh mininet/apps.py mininet/app_histories.py)
+	$(call scenarios,short,$(LOADS),book/tutorial.sh mininet/apps.py mininet/app_histories.py)
 	PATH=/usr/bin:$$PATH testbed/mininet/app_examples.py
 
 services: setup build ## The five services on real Open vSwitch, at full length
@@ -177,7 +177,7 @@ dashboards: setup build ## Alerts, and every query of the dashboards on a real c
 	testbed/sandbox.sh testbed/dashboards.py
 
 openapi: build ## The REST API, held to its own description on a real cluster
-	testbed/openapi/run.sh
+	testbed/clients/openapi.sh
 
 page: build ## The web page in Chromium, on a real cluster
 	testbed/page/run.sh
@@ -191,7 +191,7 @@ docker: setup build ## The image and docs/docker.md, in a Docker of its own (dow
 package: build ## Install, upgrade and remove the Debian package in a container (needs root), and install with cargo and pip
 	packages/cargo/test.sh
 	packages/wheel/test.sh
-	testbed/tutorial.sh rust
+	testbed/book/tutorial.sh rust
 	packages/deb/test.sh
 
 wheel: ## Build the wheel with the program, the Python library and the Mininet plugin: target/wheels

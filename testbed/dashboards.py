@@ -40,7 +40,7 @@ BORN_LATER = re.compile(r"baton_(switch_owned|switch_flows|switch_load_[a-z_]+|p
 def main():
     missing = [it for it in (PROMETHEUS / "prometheus", BATON, TESTBED) if not it.exists()]
     if missing:
-        sys.exit(f"error: there is no {missing[0]}; nothing was run. Next: testbed/promtool.sh && make build")
+        sys.exit(f"error: there is no {missing[0]}; nothing was run. Next: testbed/tools/promtool.sh && make build")
     if not Path("/run/sandbox").exists():
         sys.exit(f"error: this needs a sandbox; nothing was run. Next: sudo testbed/sandbox.sh {sys.argv[0]}")
     check_rules()

@@ -58,11 +58,11 @@ for suite in "${suites[@]}"; do
     [ "$suite" = mininet ] || python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
 done
 # A service that a package starts must not inherit the lock.
-testbed/install.sh "${missing[@]}" 9>&-
+testbed/tools/install.sh "${missing[@]}" 9>&-
 
 for suite in "${suites[@]}"; do
     case $suite in
-        mininet) testbed/promtool.sh ;;
+        mininet) testbed/tools/promtool.sh ;;
         kernel) has_module || testbed/kernel/download.sh 9>&- ;;
         interop | os-ken) venv rivals/os-ken <<<os-ken==4.2.2 ;;
         guests) testbed/guests/setup.sh 9>&- ;;
@@ -78,7 +78,7 @@ for suite in "${suites[@]}"; do
             { echo pytest==9.2.0; grep -hv '^requires' {.,python}/pyproject.toml | grep -oE '[a-z-]+>=[0-9.]+' | sort -u | tr '>' =; } |
                 venv python-lowest --no-compile --only-binary :all:
             ;;
-        nextest) cargo nextest --version >/dev/null 2>&1 || testbed/conda.sh target/nextest/tools cargo-nextest=0.9.132 ;;
-        javascript) testbed/conda.sh target/javascript/tools biome=2.4.10 typescript=5.9.3 ;;
+        nextest) cargo nextest --version >/dev/null 2>&1 || testbed/tools/conda.sh target/nextest/tools cargo-nextest=0.9.132 ;;
+        javascript) testbed/tools/conda.sh target/javascript/tools biome=2.4.10 typescript=5.9.3 ;;
     esac
 done

@@ -9,7 +9,7 @@ binary=$(realpath "$1")
 version=$2
 folder=$(realpath -m "${3:-$(dirname "$0")/../../target/deb}")
 cd "$(dirname "$0")/../.."
-command -v dh >/dev/null || testbed/install.sh dpkg-dev debhelper >&2
+command -v dh >/dev/null || testbed/tools/install.sh dpkg-dev debhelper >&2
 
 mkdir -p "$folder"
 work=$(mktemp -d "$folder/build.XXXXXX")

@@ -25,7 +25,7 @@ skip() {
 missing=()
 command -v debootstrap >/dev/null || missing+=(debootstrap)
 command -v systemd-nspawn >/dev/null || missing+=(systemd-container)
-testbed/install.sh "${missing[@]}"
+testbed/tools/install.sh "${missing[@]}"
 
 folder=$PWD/target/deb
 system=$folder/$VERSION_CODENAME

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$root"
 
 tools=$root/target/book/tools
-testbed/conda.sh "$tools" mdbook=0.5.2 lychee=0.23.0
+testbed/tools/conda.sh "$tools" mdbook=0.5.2 lychee=0.23.0
 
 python3 -B testbed/book/stage.py target/book/src
 # mdBook only warns of text that it takes for an HTML tag, and then hides that text.

@@ -17,7 +17,7 @@ from_debian() {
         [ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
     done
     # RUNLEVEL keeps services from being started.
-    RUNLEVEL=1 testbed/install.sh "${missing[@]}"
+    RUNLEVEL=1 testbed/tools/install.sh "${missing[@]}"
 }
 
 pip() {

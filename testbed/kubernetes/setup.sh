@@ -7,9 +7,9 @@ cd "$root/target/kubernetes"
 exec 9>lock
 flock 9
 
-"$root/testbed/conda.sh" helm kubernetes-helm=4
+"$root/testbed/tools/conda.sh" helm kubernetes-helm=4
 [ "${1-}" = cluster ] || exit 0
-"$root/testbed/conda.sh" cluster kubernetes-{server,node,client}=1.34 etcd coredns
+"$root/testbed/tools/conda.sh" cluster kubernetes-{server,node,client}=1.34 etcd coredns
 "$root/testbed/setup.sh" mininet 9>&-
 # Installing these packages would start containerd on this machine.
 if [ ! -d runtime ]; then

@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 NODES = 3
-FREE_PORT = Path(__file__).resolve().parents[1] / "free_port.py"
+FREE_PORT = Path(__file__).resolve().parents[1] / "tools/free_port.py"
 
 
 class Cluster:

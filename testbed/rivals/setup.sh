@@ -5,5 +5,5 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 # The test controller's service is not wanted, only its program: RUNLEVEL keeps services from being started.
-command -v ovs-testcontroller >/dev/null || RUNLEVEL=1 testbed/install.sh openvswitch-testcontroller
+command -v ovs-testcontroller >/dev/null || RUNLEVEL=1 testbed/tools/install.sh openvswitch-testcontroller
 testbed/setup.sh os-ken

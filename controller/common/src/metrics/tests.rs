@@ -266,7 +266,7 @@ fn promtool_accepts_the_exposition() {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("promtool is missing; next: testbed/promtool.sh");
+        .expect("promtool is missing; next: testbed/tools/promtool.sh");
     let exposition = used().exposition_in(Format::Classic);
     check.stdin.take().unwrap().write_all(exposition.as_bytes()).unwrap();
     let output = check.wait_with_output().unwrap();

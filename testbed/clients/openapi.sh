@@ -2,7 +2,7 @@
 # Checks the REST API against its OpenAPI description, on a cluster of its own: a generated client moves a switch, and
 # every route answers random requests as described. BATON names the program.
 #
-#     testbed/openapi/run.sh [REQUESTS_FOR_EACH_ROUTE]
+#     testbed/clients/openapi.sh [REQUESTS_FOR_EACH_ROUTE]
 #
 # scenario(long, waits, host)
 set -euo pipefail
@@ -12,7 +12,7 @@ cd "$root"
 testbed/setup.sh openapi
 place=target/openapi
 dir=$(mktemp -d)
-port=$("$place/bin/python" testbed/free_port.py 24500)
+port=$("$place/bin/python" testbed/tools/free_port.py 24500)
 "$BATON" lab --nodes 3 --switches 4 --port "$port" >"$dir/lab.log" 2>&1 &
 lab=$!
 trap 'kill -INT "$lab"; wait "$lab" || true; rm -r "$dir"' EXIT
@@ -23,7 +23,7 @@ url=http://$BATON_ADMIN
 curl -sSf "$url/v1/openapi.json" -o "$dir/openapi.json"
 PATH="$PWD/$place/bin:$PATH" "$place/bin/openapi-python-client" generate --path "$dir/openapi.json" \
     --output-path "$dir/generated" --fail-on-warning
-PYTHONPATH=$dir/generated "$place/bin/python" testbed/openapi/use.py "$url"
+PYTHONPATH=$dir/generated "$place/bin/python" testbed/clients/use_openapi.py "$url"
 
 # Events have no end, and a drain takes its time.
 cd "$dir"

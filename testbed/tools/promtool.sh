@@ -2,7 +2,7 @@
 # Brings promtool, which judges our metrics, and Prometheus, which scrapes them, where they are missing: out of Debian's
 # package, below target/. Installing the package would start a Prometheus on this machine.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 place=target/promtool
 [ ! -x "$place/usr/bin/prometheus" ] || exit 0

@@ -9,5 +9,5 @@
 # scenario(long, busy, host): operators --steps 500 --seed 1
 # scenario(long, busy, host): storage --flips 1000 --truncations 500
 set -euo pipefail
-. "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/../common.sh"
 exec "${BATON%/*}/testbed" faults "$@"

@@ -6,10 +6,10 @@
 # scenario(short, waits, host): --rules
 # scenario(long, waits, host)
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 if ! cargo deny --version >/dev/null 2>&1; then
-    testbed/conda.sh target/deny/tools cargo-deny=0.19.0
+    testbed/tools/conda.sh target/deny/tools cargo-deny=0.19.0
     PATH=$PATH:$PWD/target/deny/tools/bin
 fi
 cargo deny --locked check licenses bans sources

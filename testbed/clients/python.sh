@@ -2,5 +2,5 @@
 # The tests of the Python client, as one scenario.
 # scenario(short, busy, host)
 set -euo pipefail
-. "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/../common.sh"
 exec "$root/python/test.sh" "$@"
