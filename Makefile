@@ -194,14 +194,20 @@ package: build ## Install, upgrade and remove the Debian package in a container 
 	testbed/book/tutorial.sh rust
 	packages/deb/test.sh
 
+dist: version = $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
+dist: wheel deb ## Build the files of a release in target/packages: the wheel, the Debian package and their checksums
+	rm -rf target/packages
+	install -D -m 644 -t target/packages target/wheels/baton_controller-$(version)-*.whl target/deb/baton_$(version)_*.deb
+	cd target/packages && sha256sum *.whl *.deb >SHA256SUMS
+
 wheel: ## Build the wheel with the program, the Python library and the Mininet plugin: target/wheels
 	packages/wheel/build.sh
 
 # With DEB_PROGRAM, it packs a program that is built already.
-deb: program = $(or $(DEB_PROGRAM),target/dist/baton)
+deb: program = $(or $(DEB_PROGRAM),$(TARGET)/dist/baton)
 deb: ## Build the Debian package, fully optimised: target/deb/baton_VERSION_ARCH.deb
 	$(if $(DEB_PROGRAM),,$(CARGO) build --locked --profile dist -p baton --bin baton)
-	packages/deb/build.sh $(program) "$$($(program) --version | cut -d ' ' -f 2)"
+	packages/deb/build.sh "$(program)" "$$("$(program)" --version | cut -d ' ' -f 2)"
 
 # FUZZ_RUNS is a number of executions of each target, in place of a time.
 FUZZ_SECONDS ?= 60
