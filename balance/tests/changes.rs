@@ -6,17 +6,15 @@ mod common;
 
 use balance::{Input, NodeId, NodeState, Plan, Refusal, Rule};
 use common::{Rng, cluster};
-use std::time::Instant;
 
 /// Plans new places for all switches of a node, or for all there are.
 fn plan(input: &Input, of: Option<NodeId>) -> Result<Plan, Refusal> {
     let switches =
         of.map_or_else(|| input.switches.keys().copied().collect(), |node| input.owned_by(node));
-    let started = Instant::now();
+    let started = common::used();
     let plan = Plan::change(input, &switches);
-    println!("{} switches: {:?}", switches.len(), started.elapsed());
-    // The margin is wide, as other programs may have the processor meanwhile.
-    assert!(started.elapsed() < 1_500 * common::time_unit());
+    println!("{} switches: {:?}", switches.len(), common::used() - started);
+    assert!(common::used() - started < 1_500 * common::time_unit());
     plan
 }
 

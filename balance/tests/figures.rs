@@ -9,7 +9,7 @@ mod common;
 use balance::{Input, Meter, NodeId, Plan};
 use common::{Rng, carry_out, cluster, farthest, zipf};
 use openflow::Dpid;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const SEEDS: u64 = 200;
 
@@ -105,14 +105,13 @@ fn twenty_moves_cut_the_spread_of_a_large_cluster_to_a_third() {
         let owned = loads.into_iter().map(|load| (NodeId(rng.below(16) + 1), load));
         let mut input = cluster(16, owned);
         input.settings.budget = 20;
-        let started = Instant::now();
+        let started = common::used();
         let plan = Plan::balance(&input);
-        fastest = fastest.min(started.elapsed());
+        fastest = fastest.min(common::used() - started);
         worst = worst.max(plan.after.spread as f64 / plan.before.spread as f64);
     }
     println!("the spread is cut to {worst:.3} or less, in {fastest:?}");
     assert!(worst <= 1.0 / 3.0);
-    // The fastest, as other programs may have the processor meanwhile.
     assert!(fastest < 150 * common::time_unit());
 }
 

@@ -5,7 +5,7 @@
 use balance::{Input, Moved, Node, NodeId, Plan, Rule, Switch};
 use openflow::Dpid;
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Numbers that look random and are the same in every run (SplitMix64).
 pub(crate) struct Rng(pub(crate) u64);
@@ -30,11 +30,17 @@ impl Rng {
     }
 }
 
+/// Returns the processor time that this thread has used, which other work on the machine does not change.
+pub(crate) fn used() -> Duration {
+    let used = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+    used.try_into().expect("it is not negative")
+}
+
 /// Returns the time of a million random numbers: a unit that scales with the machine and the build.
 pub(crate) fn time_unit() -> Duration {
-    let (started, mut rng) = (Instant::now(), Rng(0));
+    let (started, mut rng) = (used(), Rng(0));
     std::hint::black_box((1..=1_000_000).map(|end| rng.below(std::hint::black_box(end))).max());
-    started.elapsed()
+    used() - started
 }
 
 /// Returns a cluster of equal nodes, each with a session with every switch.

@@ -6,7 +6,7 @@ mod nicira;
 mod version_1_0;
 mod version_1_5;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use openflow::{ErrorCode, Frame, Structure};
 
@@ -384,16 +384,22 @@ fn every_list_ends_at_every_bad_length() {
     }
 }
 
+/// Returns the processor time that this thread has used, which other work on the machine does not change.
+fn used() -> Duration {
+    let used = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+    used.try_into().expect("it is not negative")
+}
+
 #[test]
 fn a_message_full_of_the_smallest_elements_is_read_or_refused_at_once() {
     for list in lists() {
         let room = usize::from(u16::MAX) - hex(list.head).len() - 64;
         let times = room / hex(list.element).len();
         let message = list.message(times, None);
-        let start = Instant::now();
+        let start = used();
         let _ = Frame::decode(&message);
         let _ = Frame::decode(&list.message(times, Some(0)));
-        assert!(start.elapsed() < Duration::from_secs(1), "{}", list.name);
+        assert!(used() - start < Duration::from_secs(1), "{}", list.name);
     }
 }
 

@@ -1,11 +1,11 @@
 //! Lists in Nicira's messages, and in its actions.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use openflow::{ErrorCode, Frame};
 
-use super::{List, code_in};
+use super::{List, code_in, used};
 use crate::{hex, stamped};
 
 pub(super) fn lists(base: &List) -> Vec<List> {
@@ -175,9 +175,9 @@ fn an_action_full_of_the_smallest_elements_is_read_or_refused_at_once() {
     for (head, element) in lists {
         let element = hex(element);
         let times = (usize::from(u16::MAX) - 64) / element.len();
-        let start = Instant::now();
+        let start = used();
         let _ = Frame::decode(&packet_out(head, &element.repeat(times)));
-        assert!(start.elapsed() < Duration::from_secs(1), "{head}");
+        assert!(used() - start < Duration::from_secs(1), "{head}");
     }
     assert!(Frame::decode(&packet_out(learn, &hex(spec).repeat(256))).is_ok());
     let refusal = Frame::decode(&packet_out(learn, &hex(spec).repeat(257))).unwrap_err();
