@@ -8,6 +8,7 @@ use baton_lab::harness::{LONG, LONG_LEASES, Lab, ensure, wait_until};
 use tables::Owner;
 
 async fn start(delivery: &str) -> Lab {
+    turns::wait();
     let baton = Some(env!("CARGO_BIN_EXE_numbering").into());
     let lab = Lab::start(Options { baton, extra: LONG_LEASES.to_owned(), ..Options::default() }, 1)
         .await
@@ -23,6 +24,7 @@ async fn start(delivery: &str) -> Lab {
 }
 
 async fn start_troubled() -> Lab {
+    turns::wait();
     let baton = Some(env!("CARGO_BIN_EXE_troubled").into());
     Lab::start(Options { baton, extra: LONG_LEASES.to_owned(), ..Options::default() }, 1)
         .await

@@ -51,6 +51,7 @@ impl Cluster {
 
     /// Starts nodes whose directories are, or will be, under `root`.
     pub(crate) async fn at(root: &Path, size: u64, tune: fn(&mut Config)) -> Self {
+        turns::wait();
         let (nodes, root, net) = (BTreeMap::new(), root.to_owned(), Arc::default());
         let mut cluster = Self { nodes, root, _temporary: None, net, size, tune };
         for id in 1..=size {

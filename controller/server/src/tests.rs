@@ -57,6 +57,7 @@ impl Bench {
     }
 
     async fn with_members(members: BTreeMap<NodeId, String>) -> Self {
+        turns::wait();
         let dir = TempDir::new().unwrap();
         let (observer, feed, chronicle) = log_observer();
         // Without a majority, tests wait for this timeout.

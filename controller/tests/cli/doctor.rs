@@ -109,13 +109,16 @@ fn unpacked(file: &Path) -> BTreeMap<String, String> {
     archive.entries().unwrap().map(|entry| read(entry.unwrap())).collect()
 }
 
+/// A node serves its metrics at a low priority, so they come late on a busy machine.
+const PATIENT: &str = "--timeout=60s";
+
 #[test]
 fn a_support_bundle_has_what_is_asked_for_and_no_secrets() {
     let node = NodeProcess::start("# our password is swordfish");
     let key = "-----BEGIN PRIVATE KEY----- MHcCAQEE -----END PRIVATE KEY-----";
     let cordon = ["node", "cordon", "1", &format!("--reason={key}")];
     assert_eq!(node.baton(&cordon, None).0, 0);
-    let save = ["support-bundle", "a.tar", "--config", "node.toml"];
+    let save = ["support-bundle", "a.tar", "--config", "node.toml", PATIENT];
     let (code, stdout, stderr) = node.baton(&save, None);
     assert_eq!((code, &*stdout), (0, "a.tar\n"), "{stderr}");
     let file = node.dir.path().join("a.tar");
@@ -147,7 +150,7 @@ fn a_support_bundle_has_what_is_asked_for_and_no_secrets() {
 #[test]
 fn a_support_bundle_lists_its_missing_files() {
     let node = NodeProcess::start("");
-    let save = ["support-bundle", "--config", "nowhere.toml", "-o", "json"];
+    let save = ["support-bundle", "--config", "nowhere.toml", "-o", "json", PATIENT];
     let (code, stdout, stderr) = node.baton(&save, None);
     assert_eq!(code, 0, "{stderr}");
     let saved: Value = serde_json::from_str(&stdout).unwrap();

@@ -289,6 +289,7 @@ const NAMED: &str = "000000000000000a (s10)";
 
 impl Cluster {
     async fn start() -> Self {
+        turns::wait();
         let dir = TempDir::new().unwrap();
         let members = BTreeMap::from([(NodeId(1), "127.0.0.1:1".to_owned())]);
         let config = Config::new(NodeId(1), dir.path().to_owned(), members);

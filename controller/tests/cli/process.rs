@@ -16,6 +16,7 @@ pub(super) struct NodeProcess {
 
 /// Returns a configuration that ends with an empty `[log]` section, and its admin address.
 pub(super) fn configuration(dir: &TempDir) -> (String, String) {
+    turns::wait();
     let [openflow, peer, admin, http] = [(); 4].map(|()| reserve_port());
     let text = format!(
         "[node]\nid = 1\ndata_dir = {:?}\n[listen]\nopenflow = {openflow:?}\npeer = {peer:?}\n\

@@ -2,13 +2,9 @@
 
 use migration::ownership::{Level, Protocol};
 use serde_json::Value;
-use std::cell::RefCell;
 use std::fs;
-use std::sync::LazyLock;
-use std::thread::available_parallelism;
 pub(super) use testbed::harness::cluster::Options;
 pub(super) use testbed::harness::*;
-use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Exit codes of `baton`, which scripts rely on.
 pub(super) const DONE: i32 = 0;
@@ -38,14 +34,8 @@ pub(super) fn secured() -> Options {
     Options { tls: Tls::ButSwitches, ..long_leases() }
 }
 
-/// Waits until a processor has no other test of this process. The test keeps it until its thread ends.
 pub(super) async fn prepare_cluster(options: Options) -> Cluster {
-    static PROCESSORS: LazyLock<Semaphore> =
-        LazyLock::new(|| Semaphore::new(available_parallelism().map_or(1, usize::from)));
-    thread_local!(static HELD: RefCell<Option<SemaphorePermit<'static>>> = const { RefCell::new(None) });
-    if HELD.with_borrow(Option::is_none) {
-        HELD.set(Some(PROCESSORS.acquire().await.unwrap()));
-    }
+    turns::wait();
     Cluster::prepare(options).await.unwrap()
 }
 

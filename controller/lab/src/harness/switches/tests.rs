@@ -76,6 +76,14 @@ async fn run(answers: fn(u64) -> usize) -> (Report, Result<(), Failure>) {
     assert_eq!(switch.ready(LONG).await.unwrap(), 1);
     switch.set_rate(5_000);
     switch.answers(1_000).await.unwrap();
+    switch.set_rate(0);
+    // `settle` waits in vain for a forgotten packet-in, so its limit is short, and all others must have their answers before.
+    let forgotten = (0..1_000).filter(|&number| answers(number) == 0).count() as u64;
+    let is_rest = async || {
+        let waiting = VirtualSwitch::verdict([&switch]).lost;
+        ensure(waiting <= forgotten, waiting)
+    };
+    wait_until("the answers", LONG, is_rest).await.unwrap();
     let settled = switch.settle(Duration::from_secs(2)).await;
     (VirtualSwitch::verdict([&switch]), settled)
 }
