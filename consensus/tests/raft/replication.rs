@@ -216,7 +216,12 @@ async fn nodes_that_disagree_on_the_first_members_do_not_mix() {
     let limit = Duration::from_millis(1_500);
     stranger.timing.request = limit;
     let (other, _service) = Consensus::start(stranger, Box::new(|_, _, _| {})).await.unwrap();
-    assert_eq!(other.propose(numbered(1)).await, Err(ProposeError::NoLeader(limit)));
+    let refused = other.propose(numbered(1)).await;
+    // A node waits longer than configured if its disk is slow.
+    assert!(
+        matches!(refused, Err(ProposeError::NoLeader(waited)) if waited >= limit),
+        "{refused:?}"
+    );
     other.shutdown().await;
     cluster.stop_all().await;
 }
