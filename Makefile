@@ -17,7 +17,7 @@ EACH = MAKEFLAGS= make --no-print-directory --keep-going
 .PHONY: help demo build book image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
 .PHONY: long long-tests long-models long-scenarios long-kernel tools releases slow slow-tests doc-tests pure-tests shared-tests timed-tests models instructions
 .PHONY: lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet kernel guests apps services
-.PHONY: build-models nextest dist package wheel deb docker fuzz bench
+.PHONY: build-models nextest protobuf dist package wheel deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -62,7 +62,7 @@ waiting:
 computing:
 	nice -n 19 env $(EACH) models instructions linting
 
-linting: pure-tests doc-tests lint
+linting: pure-tests doc-tests protobuf lint
 
 waits-and-kernel: waits kernel
 
@@ -121,6 +121,9 @@ models: nextest
 instructions: setup ## Count the instructions of a packet-in, and compare them with the recorded counts (installs Valgrind)
 	$(CARGO) test --locked --profile model -p worlds --test instructions -- --ignored --nocapture
 
+protobuf: ## Compare the generated code with the .proto files; with BLESS=1, generate it again
+	$(CARGO) test $(WORKSPACE) --features formats/protobuf --test protobuf
+
 lint: lint-rust lint-python ## Formatting, clippy, rustdoc and Python files, warnings denied
 
 lint-python:
@@ -132,8 +135,8 @@ lint-rust: export RUSTC_WORKSPACE_WRAPPER = clippy-driver
 lint-rust: export CLIPPY_ARGS = -Dwarnings
 lint-rust:
 	$(CARGO) fmt --all --check
-	$(CARGO) check $(WORKSPACE) --all-targets --features openflow/criterion
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(WORKSPACE) --no-deps --lib --examples --features openflow/criterion
+	$(CARGO) check $(WORKSPACE) --all-targets --features openflow/criterion,formats/protobuf
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(WORKSPACE) --no-deps --lib --examples --features openflow/criterion,formats/protobuf
 
 deny: ## Vulnerabilities, licences and sources of dependencies (installs cargo-deny; needs the internet)
 	testbed/lints/deny.sh

@@ -1,6 +1,6 @@
 //! Generates the code for the `.proto` files without `protoc`, and compares it with the folders `generated` beside them.
 //!
-//! The code is committed, so that a build of Baton need not compile the generator. `BLESS=1 cargo test -p formats` writes it anew.
+//! The code is committed, so that a build of Baton need not compile the generator. `BLESS=1 make protobuf` writes it anew.
 
 mod schemas;
 
@@ -36,7 +36,7 @@ fn check(folder: &str, generate: fn(&Path, &Path) -> Outcome) -> Outcome {
         let name = file?.file_name();
         assert!(
             fs::read(fresh.path().join(&name)).ok() == fs::read(committed.join(&name)).ok(),
-            "{folder}/generated/{} is outdated; next: BLESS=1 cargo test -p formats",
+            "{folder}/generated/{} is outdated; next: BLESS=1 make protobuf",
             name.display()
         );
     }
