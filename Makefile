@@ -164,7 +164,8 @@ guests: setup build ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch
 
 apps: setup build ## Users' applications: the tutorial outside of the checkout, and moves and kills on real Open vSwitch
 	testbed/setup.sh python
-	$(call scenarios,short,$(LOADS),book/tutorial.sh mininet/apps.py mininet/app_histories.py)
+	$(call scenarios,short,$(LOADS),book/tutorial.sh mininet/apps.py)
+	PATH=/usr/bin:$$PATH testbed/mininet/app_histories.py --histories 2
 	PATH=/usr/bin:$$PATH testbed/mininet/app_examples.py
 
 services: setup build ## The five services on real Open vSwitch, at full length

@@ -10,6 +10,7 @@ Each begins with the commands of its page, and ends by taking its section back. 
 # scenario(short, busy, tls): --short chains
 # scenario(short, busy, tls): --short multicast
 # scenario(short, busy, tls): --short schedules
+# scenario(short, alone, tls): --short moves
 # scenario(long, alone)
 
 import argparse

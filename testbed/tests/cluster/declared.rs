@@ -82,6 +82,55 @@ async fn the_page_about_rules_works_and_a_long_list_is_replaced_as_a_whole() {
     assert!(refused.code == 2 && refused.stderr.contains("maximum is 20000000"), "{refused}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn one_impossible_flow_at_the_end_of_a_file_leaves_all_of_it_undone() {
+    let lab = start(2).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let long = serde_json::json!({ "name": "x".repeat(32 << 10), "flow": DROP });
+    let text = serde_json::json!({ "switches": { "s1": { "flows": [DROP] }, "s2": { "flows": [DROP, long] } } });
+    fs::write(&file, text.to_string()).unwrap();
+    let refused = lab.cluster.baton(&["apply", "-f", file.path().to_str().unwrap()]).await.unwrap();
+    assert!(refused.code == 4 && refused.stderr.contains("1024 bytes"), "{refused}");
+    let list = lab.cluster.call(&["flow", "list"]).await.unwrap();
+    assert_eq!(list["switches"], serde_json::json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
+async fn dry_runs_and_files_beyond_the_quota_declare_nothing() {
+    let options = Options { nodes: 1, ..configured("[limits]\ndeclared_bytes = 65536\n") };
+    let lab = start_with(1, options).await;
+    lab.switches[0].change_flows(&parse_flow("priority=5,udp,cookie=7,actions=drop", &()).unwrap());
+    expect(&lab.cluster, "flow add s1 arp,actions=drop", DONE).await;
+    for line in [
+        "flow add s1 tcp,actions=drop",
+        "flow delete s1 arp",
+        "flow adopt s1 --all",
+        "flow remove s1 --all",
+        "port add s1 port=1,tag=10",
+        "connect 10.0.0.1 10.0.0.2",
+    ] {
+        let printed =
+            expect(&lab.cluster, &format!("{line} --dry-run -o table"), DONE).await.stdout;
+        assert!(
+            printed.starts_with("would ") && !printed.contains("declared"),
+            "{line}: {printed}"
+        );
+    }
+    // Each switch alone would fit.
+    let flows: Vec<_> = (1..=300).map(|port| format!("tcp,tp_dst={port},actions=drop")).collect();
+    let objects = serde_json::json!({ "flows": flows });
+    let text = serde_json::json!({ "switches": { "s2": objects, "s3": objects, "s4": objects } });
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, text.to_string()).unwrap();
+    let refused =
+        expect(&lab.cluster, &format!("apply -f {}", file.path().display()), REFUSED).await;
+    assert!(refused.stderr.contains("limits.declared_bytes"), "{refused}");
+    let list = lab.cluster.call(&["flow", "list"]).await.unwrap();
+    assert_eq!(items(&list["switches"]).flat_map(|it| items(&it["objects"])).count(), 1);
+}
+
 mod long {
     use super::*;
 
@@ -147,58 +196,5 @@ mod long {
         says("problems", None).await;
         declare("priority=0,actions=drop").await;
         says("notes", Some("Baton forwards nothing there")).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: slow"]
-    async fn one_impossible_flow_at_the_end_of_a_file_leaves_all_of_it_undone() {
-        let lab = start(2).await;
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let long = serde_json::json!({ "name": "x".repeat(32 << 10), "flow": DROP });
-        let text = serde_json::json!({ "switches": { "s1": { "flows": [DROP] }, "s2": { "flows": [DROP, long] } } });
-        fs::write(&file, text.to_string()).unwrap();
-        let refused =
-            lab.cluster.baton(&["apply", "-f", file.path().to_str().unwrap()]).await.unwrap();
-        assert!(refused.code == 4 && refused.stderr.contains("1024 bytes"), "{refused}");
-        let list = lab.cluster.call(&["flow", "list"]).await.unwrap();
-        assert_eq!(list["switches"], serde_json::json!([]));
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: starts real nodes"]
-    async fn dry_runs_and_files_beyond_the_quota_declare_nothing() {
-        let options = Options { nodes: 1, ..configured("[limits]\ndeclared_bytes = 65536\n") };
-        let lab = start_with(1, options).await;
-        lab.switches[0]
-            .change_flows(&parse_flow("priority=5,udp,cookie=7,actions=drop", &()).unwrap());
-        expect(&lab.cluster, "flow add s1 arp,actions=drop", DONE).await;
-        for line in [
-            "flow add s1 tcp,actions=drop",
-            "flow delete s1 arp",
-            "flow adopt s1 --all",
-            "flow remove s1 --all",
-            "port add s1 port=1,tag=10",
-            "connect 10.0.0.1 10.0.0.2",
-        ] {
-            let printed =
-                expect(&lab.cluster, &format!("{line} --dry-run -o table"), DONE).await.stdout;
-            assert!(
-                printed.starts_with("would ") && !printed.contains("declared"),
-                "{line}: {printed}"
-            );
-        }
-        // Each switch alone would fit.
-        let flows: Vec<_> =
-            (1..=300).map(|port| format!("tcp,tp_dst={port},actions=drop")).collect();
-        let objects = serde_json::json!({ "flows": flows });
-        let text =
-            serde_json::json!({ "switches": { "s2": objects, "s3": objects, "s4": objects } });
-        let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&file, text.to_string()).unwrap();
-        let refused =
-            expect(&lab.cluster, &format!("apply -f {}", file.path().display()), REFUSED).await;
-        assert!(refused.stderr.contains("limits.declared_bytes"), "{refused}");
-        let list = lab.cluster.call(&["flow", "list"]).await.unwrap();
-        assert_eq!(items(&list["switches"]).flat_map(|it| items(&it["objects"])).count(), 1);
     }
 }
