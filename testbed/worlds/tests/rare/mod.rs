@@ -140,18 +140,37 @@ fn an_owner_that_returns_before_it_is_replaced_loses_nothing() {
 #[ignore = "test-all: slow"]
 fn runs_without_a_mark_keep_the_promises() {
     for (scenario, seeds) in [
-        (usual(Answers), &[8_110_323][..]),
+        (usual(Answers), &[8_110_231, 8_110_323][..]),
         (crashes(Answers), &[33_002_709]),
         (Scenario { faults: 3, ..crashes(Answers) }, &[2_028]),
         (everyday(Answers), &[8_079_216]),
         (usual(Guest), &[71_000_986, 71_001_753, 81_003_505, 121_008_950, 151_005_021]),
         (crashes(Guest), &[3_090_119]),
         (everyday(Guest), &[3_020_195, 3_020_308, 4_020_609]),
+        (
+            everyday(Apps),
+            &[
+                3_010_956, 3_011_109, 3_011_309, 4_010_562, 4_012_199, 8_010_256, 8_017_782,
+                9_010_311, 10_014_678, 11_013_635,
+            ],
+        ),
+        (
+            Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) },
+            &[3_030_306, 8_031_024, 8_032_682, 8_033_638],
+        ),
+        (crashes(Apps), &[8_123_216, 8_128_583, 8_129_464, 20_018_971, 20_022_329]),
+        (
+            usual(Apps),
+            &[60_002_603, 60_002_850, 80_002_984, 80_016_506, 80_040_161, 90_018_146, 110_009_502],
+        ),
+        (Scenario { delivery: ExactlyOnce, ..everyday(Apps) }, &[9_141_512, 11_144_111]),
+        (Scenario { faults: 0, ..usual(Guest) }, &[38]),
     ] {
         for &seed in seeds {
             super::assert_passes(&Scenario { seed, ..scenario.clone() });
         }
     }
+    [2_698, 2_815, 7_132, 7_229, 7_890, 9_217].into_iter().for_each(assert_same_history);
 }
 
 /// Returns a function that runs the scenario with a seed, and asserts the promises.
