@@ -5,7 +5,8 @@ export CARGO_TERM_COLOR ?= always
 MAKEFLAGS += --no-print-directory
 
 # Where cargo builds, relative to this folder if it lies within.
-TARGET = $(subst $(CURDIR)/,,$(shell $(CARGO) metadata --no-deps --format-version 1 | sed 's/.*"target_directory":"\([^"]*\)".*/\1/'))
+TARGET = $(or $(subst $(CURDIR)/,,$(shell $(CARGO) metadata --no-deps --format-version 1 2>/dev/null | \
+	sed 's/.*"target_directory":"\([^"]*\)".*/\1/')),target)
 # One choice of packages gives one choice of features, and so one build for all targets. .cargo/inline.toml explains INLINE.
 WORKSPACE = --locked --workspace $(if $(INLINE),--config .cargo/inline.toml)
 MODELS = --locked -p worlds --test model --test sim
