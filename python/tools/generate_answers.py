@@ -24,7 +24,7 @@ PROTO = "controller/proto/admin.proto"
 TABLES = "python/tools/answers.toml"
 COMMAND = "python/generate.sh"
 HEADER = f"# Generated from {PROTO} by {COMMAND}. Do not edit."
-# The type and the default of each scalar in JSON. All others are integers, as in testbed/formats/tests/protobuf/schemas.rs.
+# The type and the default of each scalar in JSON. All others are integers, as in the OpenAPI document.
 SCALARS = {
     Field.TYPE_BOOL: ("bool", "False"),
     Field.TYPE_BYTES: ("list[int]", "list"),

@@ -29,7 +29,7 @@ fn reach(mark: &str, first: u64, options: &str) {
         let (_, marks) = outputs(&format!("run --marks {options} --seed={seed}"));
         marks.split_whitespace().any(|word| word == mark)
     });
-    println!("seed {} reaches the mark", seed.expect("some seed reaches the mark"));
+    eprintln!("seed {} reaches the mark", seed.expect("some seed reaches the mark"));
 }
 
 fn json(arguments: &str) -> Value {
