@@ -370,3 +370,114 @@ exist! {
     use testbed::bench::fleet::pool::{Options, Outcome, run};
     use testbed::harness::released::{THIRD};
 }
+
+// What release 0.5 has added.
+exist! {
+    use baton_app::service::entries::{Address, Backend, Class, Entries, Function, Group, Hop, Move, Uplink, Entry,
+        Named, BITS, CHECK_PORT, FIRST_TAG, SERVICE_MAC};
+    use baton_app::service::frames::{answer, as_it_came, claim, probe};
+    use baton_app::service::layout::{Mark, Span, RULE_FLOWS};
+    use baton_app::service::layout::cookies::{APPLICATIONS, CURSOR, DECLARED, FORWARDING, LEARNT, METER, PIPELINE};
+    use baton_app::service::layout::groups::{ADDRESSES, CONNECTIONS};
+    use baton_app::service::layout::metadata::{ADDRESSES, CHAINS, MOVES};
+    use baton_app::service::layout::meters::{COPIES, FLOODS, LOGS, OVERLOAD, RATES};
+    use baton_app::service::layout::priorities::{ADDRESSES, CHAINS, CONNECTIONS, FIRST, FORWARDING, IN_CHAINS, METER,
+        MISS, MOVES, MULTICAST, RULES, SCHEDULES, SERVICES};
+    use baton_app::service::layout::registers::{ADDRESSES, ARGUMENT, CHAINS, CLASSES, FLAGS, LIST, MOVES, MULTICAST,
+        NEXT_HOP, SETS, STATE, VLAN};
+    use baton_app::service::layout::tables::{ADDRESSES, APPLICATIONS, CHAINS, MULTICAST, PIPELINE, STEPS};
+    use baton_app::service::layout::zones::{ADDRESSES, ROUTED, UNTAGGED, VLANS};
+    use baton_common::alarms::{Alarms};
+    use baton_common::audit::{Audit, Principal, close, run};
+    use baton_common::audit::restored::{Restored, OWN_DATA};
+    use baton_common::clock::{Clock, aligned, millis, moment, next_round, unix_ms};
+    use baton_common::config::{Admission, App, Apps, Backup, ByName, Config, ConfigError, File, FlowTables, Guest,
+        History, Limits, Listen, Log, Named, Ovsdb, Timing, Tls, LogFormat, Port, bridge, directives, expand, folder,
+        in_decimal, is_host_port, switch};
+    use baton_common::config::text::{decode, tidy};
+    use baton_common::feed::{Feed, start};
+    use baton_common::health::{Health, Monitor, Problem, Verdict, judge, tolerance, unconnected, EMPTY_DISK};
+    use baton_common::health::conditions::{Warning, of_alarm, of_disk, of_problem, of_releases, RECOVERY, WARNING};
+    use baton_common::log::{Log};
+    use baton_common::log_target::{ALARMS, APPS, AUDIT, BACKUP, BALANCING, CLUSTER_LOG, DECLARED, DEPARTURE, DISK,
+        DRAIN, FAILURES, FOUNDING, GROUPS, GRPC, GUEST_DRIVER, GUEST_LINK, HOSTING, HOSTS, INCOMING, JOINING, LINKS,
+        LISTENER, LOG_LIMIT, MOVES, MOVING, NODE, OUTBOX, OVSDB, PEERS, PRESENCE, REFUSED, RELEASES, RELOAD, RESTORED,
+        RULES, SECURITY, SERVICE, SESSION, SESSION_EVENTS, SUSPICIONS};
+    use baton_common::memory::{Reservation, NoMemory};
+    use baton_common::memory::cost::{check_depth, of_fields, of_json, of_protobuf, of_yaml, BYTE, RULE_FLOW,
+        YAML_VALUE};
+    use baton_common::memory::streams::{announced_bytes, limit, COPIES, PREFIX_BYTES};
+    use baton_common::metrics::{Counts, Metrics, Format};
+    use baton_common::registry::{Apps, Attachment, Databases, Extensions, GuestView, LeaderClock, Registration,
+        Registry, SessionView, SharedState, Usage, decode_reply, describe_state, encode_deletions, encode_query,
+        is_refused_with, own_loads, own_session, own_states, query_switch, remove, run_query, QUERY_TIMEOUT};
+    use baton_common::transport::grpc::{Accepted, Caller, incoming, server};
+    use baton_common::transport::listener::{Bounds, Connection, Eviction, Listener, Refused};
+    use baton_common::transport::security::{Security};
+    use baton_lab::demo::{Demo, Outcome, run};
+    use baton_node::audit::restored::{OWN_DATA};
+    use baton_node::cluster::membership::{block_name};
+    use baton_node::cluster::proposal::{submit};
+    use baton_node::cluster::succession::{lineage_after, write_lineage};
+    use baton_node::health::{tolerance, EMPTY_DISK};
+    use baton_node::health::conditions::{Warning, of_alarm, of_disk, of_problem, of_releases, RECOVERY, WARNING};
+    use baton_node::node::{Recovery, RecoveryError};
+    use baton_node::registry::{LeaderClock};
+    use baton_pki::issuer::fixtures::{issue, node, person, pki, switch};
+    use baton_sessions::{Advances, Budget, Dependencies, Load, MigrationSlots, Peers, listen};
+    use baton_sessions::admission::{Dependencies, run};
+    use baton_sessions::guest::{Versions, run};
+    use baton_sessions::keys::{Discovery, KeyError, ANNOUNCE_INTERVAL};
+    use baton_sessions::links::{Links, run};
+    use consensus::{Replacement, SeenFiles, Absence, KeptState, diverged_in, read_lineage, set_aside_in, write_lineage,
+        MAX_VOTERS};
+    use migration::apps::errand::{Proposal};
+    use migration::ownership::{Decider, Fenced, Lineage, STOPPED_TOO_LONG};
+    use migration::seat::{Room};
+    use network::{Outage, cut_off};
+    use network::connection::{Detours, Extra, Part};
+    use network::declared::{Leftovers, parse_flow, shows_rules};
+    use network::declared::cookie::{given_by, MAX_GIVEN};
+    use network::entries::{Address, Backend, Class, Entries, Function, Group, Hop, Move, Uplink, Entry, Named, BITS,
+        CHECK_PORT, FIRST_TAG, SERVICE_MAC};
+    use network::frames::{answer, as_it_came, claim, probe};
+    use network::reach::{AccessChange, AccessChanges, Broken, Host, Site, Switch, Outcome};
+    use network::rules::{ParsedList, Rule, RuleList, NoList, NoRule, Verdict, Warning, check_set, Sets, MAX_RULES,
+        MAX_RULE_FLOWS};
+    use network::trace::{trace_through};
+    use platform::{Signal, connection_user, free_memory, memory_limit, return_free_memory, spawn_blocking};
+    use platform::net::{TcpListener, TcpStream};
+    use platform::simulated::{Listener, Machine, Stream, install, machine, Pending};
+    use tables::{Leftovers, is_place_of_rule, shows_rules};
+    use tables::cookie::{given_by, MAX_GIVEN};
+    use tables::layout::meters::{LOGS};
+    use tables::layout::registers::{SETS};
+    use testbed::{Lab, Wired};
+    use testbed::bench::fleet::race::{Options, Row, run};
+    use testbed::bench::handover::preparation::{Preparation, Roles};
+    use testbed::bench::stats::{median_interval};
+    use testbed::cluster::{SwitchState, credentials, LONG_LEASES};
+    use testbed::cluster::http::{sum};
+    use testbed::faults::operators::{Outcome, Plan, Procedure, run};
+    use testbed::harness::{Call, Cluster, Diallers, Distances, Failure, Lab, Ledger, Migrated, Percentiles, PortBlock,
+        Process, Proxy, Recipients, Report, SmallDisk, SwitchState, VirtualSwitch, Tls, Context, beside_this_executable,
+        credentials, ensure, wait_until, LONG, LONG_LEASES};
+    use testbed::harness::cluster::{Call, Cluster, Mark, Migrated, Network, Options, Phases, Pki, Raced, SmallDisk,
+        SwitchState, Tls, beside_this_executable, credentials, LONG_LEASES};
+    use testbed::harness::cluster::http::{sum};
+    use testbed::harness::open_vswitch::{OpenVswitch, append, connect, messages, vsctl};
+    use testbed::harness::oracle::{Answer, Ledger, Percentiles, Recipients, Report, Tally, histogram};
+    use testbed::harness::ports::{PortBlock};
+    use testbed::harness::process::{Process, pin, pinned, run, stdout};
+    use testbed::harness::proxy::{Capacity, ConnectionId, Delay, Ends, Proxy, Receiver, Route, Special, Distribution,
+        Mode, Way, Class, Classify, Routes};
+    use testbed::harness::released::{FOURTH};
+    use testbed::harness::switches::{Counters, Moment, Options, VirtualSwitch, WriteRecord, Act, Barriers, What};
+    use testbed::harness::wait::{Failure, Context, ensure, wait_until, LONG};
+    use testbed::oracle::{Answer, Recipients, histogram};
+    use testbed::switches::{Counters, WriteRecord};
+    use testbed::verbs::faults::operators::{Options, run};
+    use vswitch::oracle::{Answer, Case, Fault, History, Packet, Promise, Recipients, Span, Violation, Arrival, Harm,
+        Mode, Wrong, MAX_REPEATS};
+    use worlds::flood::{Flood, Outcome};
+}
