@@ -88,8 +88,8 @@ pub(super) const FIRST_BOOT: u64 = 1_000;
 const SETTLE: Micros = 1_000_000;
 pub(super) const PRESENCE_EVERY: Micros = 500_000;
 pub(super) const GRACE: Micros = 300_000;
-const COLD_START: Micros = 10_000_000;
-const COLD_GRACE: Micros = 3_000_000;
+pub(super) const COLD_START: Micros = 10_000_000;
+pub(super) const COLD_GRACE: Micros = 3_000_000;
 
 impl Node {
     pub(super) fn new(id: NodeId, lag: Micros, places: usize, started_at: Micros) -> Self {

@@ -213,6 +213,7 @@ impl World {
         record.start(now);
         let run = record.run;
         self.start_rounds(node);
+        self.book_restart(node);
         for missing in entries..self.log.entries.len() {
             let delay = 1_000 * (missing - entries + 1) as Micros;
             self.queue.after(delay, Event::Apply { node, run });

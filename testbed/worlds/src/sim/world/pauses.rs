@@ -1,13 +1,14 @@
 //! How long a packet-in may wait for its answer. Each fault of its own time adds what the manual says of that fault.
 
-use super::World;
 use super::inject::CONVALESCENCE;
 use super::wires::MAX_BACKOFF;
+use super::{Workload, World};
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Fault, Plan};
-use crate::sim::node::{GRACE, Node, PRESENCE_EVERY};
+use crate::sim::node::{COLD_GRACE, COLD_START, GRACE, Node, PRESENCE_EVERY};
+use migration::NodeId;
 use migration::ownership::Level;
-use vswitch::oracle::{Harm, Span};
+use vswitch::oracle::{Harm, Packet, Span};
 
 /// The longest wait when nothing fails: an early marker's timeout at most.
 const FAULTLESS: Micros = 1_500_000;
@@ -23,6 +24,10 @@ impl World {
     pub(super) fn book_pause(&mut self, Plan { fault, lasts, .. }: Plan) {
         let detection = self.nodes.iter().map(Node::detection).max().unwrap_or_default();
         let pause = match fault {
+            // The streams of the new process begin late, and lose what is sent before.
+            Fault::Kill | Fault::PowerCut if self.scenario.level < Level::SIXTH => {
+                detection + PROPOSAL + REMINDER
+            }
             Fault::Kill | Fault::PowerCut | Fault::Pause | Fault::CutOff => detection + PROPOSAL,
             Fault::ChannelLost => GRACE + PRESENCE_EVERY + PROPOSAL,
             Fault::PeerStreamLost if self.scenario.level < Level::SIXTH => lasts + REMINDER,
@@ -37,12 +42,27 @@ impl World {
         self.pauses.push((Span { from, until: from + lasts + pause.max(CONVALESCENCE) }, pause));
     }
 
+    /// Records the time that a leader which has just started gives a restarted `node` to get its switches back.
+    pub(super) fn book_restart(&mut self, node: NodeId) {
+        let from = self.now();
+        let owns = self.log.truth.switches().values().any(|switch| switch.owner == Some(node));
+        let is_cold = |it: &Node| {
+            self.log.leader.is_none_or(|leader| leader == it.id)
+                && from < it.started_at + COLD_START
+        };
+        if owns && self.nodes.iter().any(is_cold) {
+            self.pauses.push((Span { from, until: from + COLD_START }, COLD_GRACE));
+        }
+    }
+
     /// Returns the first packet-in that has waited too long, with its wait and its bound.
     pub(super) fn overdue(&self, switch: usize) -> Option<(u64, Micros, Micros)> {
         let ledger = &self.switches[switch].ledger;
         let stops = ledger.faults.iter().filter(|it| it.harm == Harm::StopsLog);
         let stops = stops.map(|it| (it.span, it.span.until - it.span.from));
-        ledger.history.packets().find_map(|(number, packet)| {
+        // A guest's late answer stays at a node that is cut off. The switch is served meanwhile, and `guest_delivery` judges that.
+        let is_late = |it: &Packet| it.is_out_of_order && self.scenario.workload == Workload::Guest;
+        ledger.history.packets().filter(|(_, it)| !is_late(it)).find_map(|(number, packet)| {
             let life = Span { from: packet.raised_at, until: packet.first?.at };
             let wait = Some(life.until - life.from).filter(|wait| *wait > FAULTLESS)?;
             let pauses = self.pauses.iter().copied().chain(stops.clone());
