@@ -41,6 +41,7 @@ use crate::protocol::{Fact, Probe, Step, Table};
 use candidates::Candidate;
 use openflow::Role;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// One party's place in one hand-over.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
@@ -66,9 +67,8 @@ pub struct Engine {
     last_word: Option<Step>,
     /// At the winner: who holds packet-ins back besides, until the log or that node says otherwise.
     keeper: Option<NodeId>,
-    /// At a source: whom the log had named winner by the time that it asked for what is held back here, which
-    /// this party may have yet to read.
-    asked_by: Option<NodeId>,
+    /// At a source: the winners that wait for what is held back here. It may have yet to read of them.
+    asked_by: BTreeSet<NodeId>,
     /// How often it has waited in vain for another party's word.
     waited: u8,
     reminders: Option<reminders::Reminders>,
@@ -80,6 +80,8 @@ pub struct Engine {
     sent_marker: bool,
     /// Whether candidates that lose give the winner what it has not received.
     has_backups: bool,
+    /// Whether this party has copies of all packet-ins that may be unanswered.
+    pub(crate) has_copies: bool,
     over: bool,
 }
 
@@ -177,13 +179,14 @@ impl Engine {
             asked: None,
             last_word: None,
             keeper: Some(terms.source),
-            asked_by: None,
+            asked_by: BTreeSet::new(),
             waited: 0,
             reminders: Some(reminders::Reminders),
             told: false,
             planted: false,
             sent_marker: false,
             has_backups: false,
+            has_copies: false,
             over: false,
         }
     }

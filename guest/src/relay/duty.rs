@@ -188,8 +188,12 @@ impl Relay {
         self.prolong_pause();
         let is_copy = self.copies.contains(buffer_id, data);
         let is_owed = self.owed.remove(buffer_id, data);
-        if is_copy || is_owed {
+        // A guest that has hung also answers packet-ins that are forgotten here.
+        let has_ingress = matches!(message, Message::PacketOut(it) if it.in_port <= PortNo::MAX);
+        if is_copy || is_owed || has_ingress {
             self.reload.note_answer();
+        }
+        if is_copy || is_owed {
             self.note_progress(host.now(), is_copy);
         }
         Some(if is_owed {

@@ -107,6 +107,11 @@ impl Stream {
         self.answered.filter(|_| self.is_own)
     }
 
+    /// Returns whether the last answer is known to be the one at `position`.
+    pub(crate) fn stands_at(&self, position: Position) -> bool {
+        self.answered.is_some_and(|answered| answered.position == position)
+    }
+
     /// Returns whether an entry is known to be answered.
     pub(crate) fn is_answered(&self, stamp: Stamp) -> bool {
         self.answered.is_some_and(|answered| stamp.number <= answered.number)

@@ -45,6 +45,7 @@ impl Engine {
             Step::TellTaken => tell(source, PeerMessage::Taken),
             Step::TellEnd | Step::TellRest => {
                 self.last_word = Some(step);
+                self.asked_by.remove(&self.target);
                 let rest = step == Step::TellRest;
                 tell(self.target, if rest { PeerMessage::Rest } else { PeerMessage::End })
             }

@@ -38,11 +38,18 @@ impl Engine {
         }
     }
 
-    /// A source whose messages are lost hands nothing over.
+    /// Messages of the source are lost. Copies can replace them; a winner that has none asks for all of them again.
     pub(super) fn lose_peer(&mut self, node: NodeId, actions: &mut Vec<Action>) {
-        if node == self.terms.source && !self.knows(Fact::Diverged) {
-            self.hear_nothing(actions);
+        let waited = self.waited;
+        if node != self.terms.source || self.knows(Fact::Diverged) || self.has_all() {
+            return;
         }
+        if self.has_copies || waited == MAX_WAITS || !self.awaits_source() {
+            return self.hear_nothing(actions);
+        }
+        mark!(winner_without_copies_asks_again);
+        self.inherit(self.token, self.keeper, actions);
+        self.waited = waited + 1;
     }
 
     /// Leaves the switch to the source, whose stream is whole, unless this party has begun to take over.

@@ -24,7 +24,7 @@ impl Token {
     ///
     /// Ids are compared around the wrap: the upper half is older than any token that was counted up to, and following a
     /// switch there would leave no newer token to give.
-    pub(super) fn is_behind(self, seen: GenerationId) -> bool {
+    pub(crate) fn is_behind(self, seen: GenerationId) -> bool {
         seen.0 <= u64::MAX / 2 && self < Self(seen.0)
     }
 

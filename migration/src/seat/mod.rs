@@ -163,7 +163,7 @@ impl<A: App> Seat<A> {
             relief: Relief::default(),
             rewind: route::Rewind::Off,
             roles: Roles::new(&info),
-            hand_over: HandOvers::new(running),
+            hand_over: HandOvers::new(running, out.leader_us() / 1_000),
             delivery: Checkpoints::new(
                 settings.held,
                 Name::first(out.me(), out.unix_us()),

@@ -1,8 +1,8 @@
 //! Keeps the copies in step with the backlog.
 
-use super::{Checkpoints, MAX_UNCONFIRMED};
+use super::Checkpoints;
 use crate::delivery::buffer::{Origin, Run};
-use crate::delivery::{Checkpoint, Name, Position};
+use crate::delivery::{Checkpoint, Name};
 use std::collections::VecDeque;
 
 impl Checkpoints {
@@ -28,16 +28,6 @@ impl Checkpoints {
     /// Stops keeping them; returns whether the unconfirmed ones count as unanswered again, because they `are_refused`.
     pub(crate) fn end_keeping(&mut self, are_refused: bool) -> bool {
         self.copies.end_keeping(are_refused)
-    }
-
-    /// As [`Self::note_answer`], for a packet-in of the source's backlog that this node could not [adopt](Self::adopt).
-    pub(crate) fn note_handed_answer(&mut self, origin: Origin) -> bool {
-        let Origin::Handed(Some(position)) = origin else { return false };
-        if self.is_on() && position != Position::NONE {
-            mark!(winner_confirms_backlog_that_it_cannot_adopt);
-            (self.handed, self.unconfirmed) = (Some(position), self.unconfirmed.saturating_add(1));
-        }
-        self.unconfirmed >= MAX_UNCONFIRMED
     }
 
     /// Makes the source's backlog at the front of `released` a part of this node's stream, so that its checkpoints can name those

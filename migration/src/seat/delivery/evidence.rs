@@ -70,7 +70,7 @@ impl Checkpoints {
         }
     }
 
-    pub(super) fn is_in_step(&self) -> bool {
+    pub(crate) fn is_in_step(&self) -> bool {
         self.certainty() == Certainty::Proven
     }
 

@@ -59,8 +59,6 @@ pub(super) struct Checkpoints {
     next: Name,
     /// Packet-ins that this node has answered since its last checkpoint.
     unconfirmed: u32,
-    /// The source's position of the last of those, if it was handed over and is not in this node's own stream.
-    handed: Option<Position>,
     /// Until when ticks send no checkpoint for so few.
     quiet_until: Duration,
     /// Whether a standby wants a checkpoint, to get in step.
@@ -155,7 +153,6 @@ impl Checkpoints {
             had_first_owner: info.generation_id == Some(Token(1).into()),
             next: first,
             unconfirmed: 0,
-            handed: None,
             quiet_until: Duration::ZERO,
             is_wanted: false,
             is_unheard: true,
@@ -288,9 +285,12 @@ impl Checkpoints {
         (self.is_wanted, self.is_unheard) = (true, false);
     }
 
-    /// Asks for the checkpoint that gives this node its first position.
-    pub(super) fn want_first(&mut self) {
-        self.is_wanted = true;
+    /// Sends the checkpoint that gives this node its first position, if it needs one. None can confirm a packet-in before that.
+    pub(super) fn send_first(&mut self, cx: &mut Cx<'_, impl Io>) {
+        if self.is_on() && self.lacks_positions() && cx.out.has_lease() {
+            self.is_wanted = true;
+            self.send(cx, Vec::new());
+        }
     }
 
     /// Takes in that the commands of a refused bundle were sent again, without their checkpoint.
@@ -305,7 +305,6 @@ impl Checkpoints {
 
     /// Takes in that another node answers for the switch from now on.
     pub(super) fn disown(&mut self) {
-        self.handed = None;
         self.given.disown();
     }
 
@@ -363,8 +362,7 @@ impl Checkpoints {
             }
         }
         // A guest may not have answered yet: a later checkpoint tells.
-        let answered = self.handed.take().or(self.copies.own_position());
-        let answered = answered.filter(|_| !cx.exit.has_guest);
+        let answered = self.copies.own_position().filter(|_| !cx.exit.has_guest);
         self.unconfirmed = cx.exit.has_guest.into();
         let checkpoint = Checkpoint { is_bundled, answered, ..self.next_checkpoint(out) };
         self.unreturned = Some(checkpoint.name);
@@ -394,7 +392,7 @@ impl Checkpoints {
     pub(super) fn note_answer(&mut self, stamp: Option<Stamp>) -> bool {
         if let Some(stamp) = stamp.filter(|_| self.is_on()) {
             self.copies.answer(stamp);
-            (self.handed, self.unconfirmed) = (None, self.unconfirmed.saturating_add(1));
+            self.unconfirmed = self.unconfirmed.saturating_add(1);
         }
         self.unconfirmed >= MAX_UNCONFIRMED && !self.is_unheard
     }
@@ -488,7 +486,6 @@ impl Checkpoints {
             result = result.and(self.copies.keep(Run::checkpoint(stamp)));
         }
         if is_answered {
-            self.handed = None;
             self.copies.answer(stamp);
         }
         if let Some(gap) = result.err().filter(|_| was_in_step) {

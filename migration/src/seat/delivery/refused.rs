@@ -1,7 +1,7 @@
 //! Commands that the switch has refused a deposed owner. They stand for packet-ins of which that owner has no copies.
 
 use super::{Checkpoints, commit};
-use crate::delivery::Checkpoint;
+use crate::delivery::{Checkpoint, Position};
 use crate::seat::cx::Cx;
 use crate::seat::{Io, Right};
 use openflow::Message;
@@ -23,6 +23,11 @@ impl Checkpoints {
         self.copies.is_in_step()
     }
 
+    /// Returns whether the last checkpoint has confirmed `refused` answers, which another node has then sent.
+    pub(crate) fn confirms(&self, refused: &[Message]) -> bool {
+        last_position(refused).is_some_and(|position| self.copies.stands_at(position))
+    }
+
     pub(crate) fn take_left(&mut self) -> Vec<Message> {
         std::mem::take(&mut self.left)
     }
@@ -31,8 +36,7 @@ impl Checkpoints {
     fn adopt_answers(&mut self, refused: &[Message]) {
         self.takes_bundles |=
             refused.iter().filter_map(Checkpoint::sent_by).any(|it| it.0.is_bundled);
-        let last = refused.iter().rev().find_map(|it| Checkpoint::sent_by(it)?.0.answered);
-        if let Some(position) = last.filter(|_| !self.has_own_position()) {
+        if let Some(position) = last_position(refused).filter(|_| !self.has_own_position()) {
             mark!(winner_takes_position_of_refused_answers);
             self.copies.answer_up_to(position);
         }
@@ -71,4 +75,8 @@ impl Checkpoints {
         }
         stopped
     }
+}
+
+fn last_position(commands: &[Message]) -> Option<Position> {
+    commands.iter().rev().find_map(|it| Checkpoint::sent_by(it)?.0.answered)
 }

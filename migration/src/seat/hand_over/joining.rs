@@ -48,6 +48,7 @@ impl HandOvers {
     ) -> Option<Engine> {
         let (me, terms, gate) = (cx.out.me(), Terms::of(id, migration), cx.gate.mode());
         let may_start = migration.protocol.table().starts == Side::Target;
+        let is_newer_session = self.began_in == Some(id) || self.began_ms > migration.started_at_ms;
         match migration.state {
             State::Open if migration.source == me => {
                 if let Some(reason) = self.source_obstacle(cx, id, migration) {
@@ -77,8 +78,8 @@ impl HandOvers {
                     Err(reason) => self.decline(cx, &terms, reason),
                 }
             }
-            // Its invitation went to the earlier session.
-            State::Committed if migration.winner == Some(me) && self.began_in == Some(id) => {
+            // Its invitation went to the earlier session, or found none.
+            State::Committed if migration.winner == Some(me) && is_newer_session => {
                 mark!(winner_has_new_session, migration.token == migration.reserved);
                 return Some(Engine::heir(terms, me));
             }
@@ -123,8 +124,9 @@ impl HandOvers {
     ) -> Option<AbortReason> {
         let (me, status) = (cx.out.me(), &cx.view.status);
         // Another controller has taken the switch, which tells this node nothing more.
-        let is_demoted =
-            (cx.gate.is_open() || cx.gate.is_suspended()) && status.role == Role::Slave;
+        let is_demoted = (cx.gate.is_open() || cx.gate.is_suspended())
+            && status.role == Role::Slave
+            || migration.token.is_behind(status.generation);
         // What an earlier session held is lost, and it may have asked for the commit.
         if is_demoted || self.is_undecided(&cx.view.log, me) {
             return Some(AbortReason::ChannelLost(me));

@@ -36,6 +36,8 @@ pub(super) struct HandOvers {
     party: Option<Party>,
     /// The migration that was running when this session began: an earlier session may have taken part in it.
     began_in: Option<MigrationId>,
+    /// When that was, by the leader's clock. The log may have been behind.
+    began_ms: u64,
     /// The last marker that came so long before the log told of its migration that this node has answered past it.
     passed_marker: Option<Marker>,
     /// Messages whose time has not come. Most are about a migration that this node is no party of yet.
@@ -81,8 +83,8 @@ pub(super) enum Action {
 const LOOK_SOON: Duration = Duration::from_millis(250);
 
 impl HandOvers {
-    pub(super) fn new(running: Option<MigrationId>) -> Self {
-        Self { began_in: running, ..Self::default() }
+    pub(super) fn new(running: Option<MigrationId>, began_ms: u64) -> Self {
+        Self { began_in: running, began_ms, ..Self::default() }
     }
 
     pub(super) fn state_key(&self) -> HandOverKey<'_> {
@@ -247,8 +249,11 @@ impl HandOvers {
         &mut self,
         out: &mut impl Io,
         event: engine::Event,
+        has_copies: bool,
     ) -> Vec<engine::Action> {
-        self.party.as_mut().map(|party| party.handle(out, event)).unwrap_or_default()
+        let Some(party) = &mut self.party else { return Vec::new() };
+        party.engine.has_copies = has_copies;
+        party.handle(out, event)
     }
 
     pub(super) fn put_step_off(&mut self, step: engine::Action) {

@@ -10,6 +10,7 @@ use crate::seat::hand_over::{Action, packets_of};
 use crate::seat::{Body, HandOver, Io, Marker, Seat};
 use crate::{MigrationId, NodeId};
 use network::App;
+use openflow::Role;
 
 impl<A: App> Seat<A> {
     /// Takes in what another party says.
@@ -119,7 +120,7 @@ impl<A: App> Seat<A> {
         let has_diverged = self.hand_over.cut_of_source().is_some_and(differs);
         let divergence = has_diverged.then(|| self.note_divergence(out)).flatten();
         for event in divergence.into_iter().chain([event]) {
-            for step in self.hand_over.handle(out, event) {
+            for step in self.hand_over.handle(out, event, self.delivery.is_in_step()) {
                 self.take_step(out, step);
             }
         }
@@ -137,7 +138,13 @@ impl<A: App> Seat<A> {
         if step.confirms() && !self.gate.is_open() {
             self.apps.iter_mut().for_each(|apps| apps.restart());
         }
+        let joins =
+            matches!(step, engine::Action::AskRole { role: Role::Equal | Role::Master, .. });
         let actions = self.hand_over.apply(cx!(self, out), step);
+        if joins && self.hand_over.is_waiting_target() {
+            mark!(winner_has_seen_no_checkpoint, self.delivery.lacks_positions());
+            self.delivery.send_first(cx!(self, out));
+        }
         self.apply(out, actions);
     }
 

@@ -181,11 +181,7 @@ impl<A: App> Seat<A> {
         else {
             return true;
         };
-        let has_passed = self.process(out, packet, held.stamp(), held.origin(), right);
-        if has_passed && !self.exit.has_guest && self.delivery.note_handed_answer(held.origin()) {
-            self.send_checkpoint(out);
-        }
-        has_passed
+        self.process(out, packet, held.stamp(), held.origin(), right)
     }
 
     /// Holds back, as an owner whose lease has lapsed: it may be the owner no more.

@@ -56,7 +56,8 @@ impl<A: App> Seat<A> {
         unanswered.extend(released);
         let has_position = replays && self.replay(out, &mut unanswered);
         // The replay answers anew what the switch has refused another node.
-        let are_own = self.delivery.has_own_position() || self.leads_apps();
+        let are_own = self.delivery.has_own_position()
+            || self.leads_apps() && !self.delivery.confirms(&refused);
         if has_position && (!are_own || has_rest) {
             mark!(replay_replaces_refused_answers, !refused.is_empty());
             self.abandon(out, &std::mem::take(&mut refused));
@@ -72,12 +73,7 @@ impl<A: App> Seat<A> {
         let has_backlog = unanswered.front().is_some_and(Run::is_handed);
         self.delivery.adopt(&mut unanswered);
         self.send_again(out, refused);
-        // No checkpoint can confirm a packet-in that comes before the first one.
-        if self.delivery.is_on() && self.delivery.lacks_positions() {
-            mark!(winner_has_seen_no_checkpoint, order != Order::ReleaseAll);
-            self.delivery.want_first();
-            self.send_due_checkpoint(out);
-        }
+        self.delivery.send_first(cx!(self, out));
         // A session that began in the midst of it may be that of a switch that has restarted.
         if order == Order::ReleaseAll || self.hand_over.has_begun_anew() {
             self.refill_tables(out);
