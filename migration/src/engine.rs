@@ -12,7 +12,7 @@
 //!   reserved one, and a winner whose source has fallen silent. Only a winner that has cut at another place than its
 //!   source gives the switch back, before it answers anything.
 //! - **A proposal is repeated** until the log shows its effect: commands of the log are idempotent.
-//! - **With several candidates, the source chooses.** It invites each as soon as it is in step, and each one's first answer is a
+//! - **With several candidates, the source chooses.** It invites all, and each one's first answer is a
 //!   probe; the rule says which answer decides. The others learn from the log that they have lost.
 //!
 //! This file passes each event on. What follows is decided by role: in `candidates` and `keeper` for the source, in
@@ -37,7 +37,7 @@ pub use event::{Action, Event, Outcome, PeerMessage, Proposal, Standing, SwitchE
 use crate::ownership::{
     AbortReason, Migration, MigrationId, NodeId, Protocol, Rule as Choice, Token,
 };
-use crate::protocol::{Fact, Probe, Step, Table};
+use crate::protocol::{Fact, Step, Table};
 use candidates::Candidate;
 use openflow::Role;
 use serde::{Deserialize, Serialize};
@@ -81,7 +81,7 @@ pub struct Engine {
     /// Whether candidates that lose give the winner what it has not received.
     has_backups: bool,
     /// Whether this party has copies of all packet-ins that may be unanswered.
-    pub(crate) has_copies: bool,
+    has_copies: bool,
     over: bool,
 }
 
@@ -152,8 +152,8 @@ impl Engine {
     /// the winner has restarted, or was no candidate, and is an heir.
     pub fn winner(id: MigrationId, migration: &Migration, me: NodeId) -> Self {
         let terms = Terms::of(id, migration);
-        let invited_later =
-            terms.protocol.table().probe == Probe::None && migration.token == migration.reserved;
+        let invited_later = terms.protocol.table().commits_unasked(migration.candidates.len())
+            && migration.token == migration.reserved;
         if invited_later { Self::target(terms, me) } else { Self::heir(terms, me) }
     }
 
@@ -181,7 +181,8 @@ impl Engine {
             keeper: Some(terms.source),
             asked_by: BTreeSet::new(),
             waited: 0,
-            reminders: Some(reminders::Reminders),
+            reminders: (!terms.protocol.table().cuts_by_checkpoint())
+                .then_some(reminders::Reminders),
             told: false,
             planted: false,
             sent_marker: false,
@@ -210,6 +211,11 @@ impl Engine {
     /// OpenFlow 1.5 has it, or does not.
     pub fn with_controller_status(self, told: bool) -> Self {
         Self { told, ..self }
+    }
+
+    /// Sets whether this party has copies of all packet-ins that may be unanswered.
+    pub fn use_copies(&mut self, has_copies: bool) {
+        self.has_copies = has_copies;
     }
 
     /// Returns whether this party's change of role is to be its marker.
@@ -299,7 +305,10 @@ impl Engine {
             }
             PeerMessage::Taken => self.learn(Fact::Taken, actions),
             // Meant for the target of the plan that was: it does not bring what an heir waits for.
-            PeerMessage::End if self.side == Side::Heir => {}
+            PeerMessage::End | PeerMessage::Last if self.side == Side::Heir => {}
+            PeerMessage::Last => {
+                [Fact::Marked, Fact::Ended].into_iter().for_each(|fact| self.learn(fact, actions))
+            }
             PeerMessage::End | PeerMessage::Rest => self.learn(Fact::Ended, actions),
             PeerMessage::Nothing => self.hear_nothing(actions),
             // The driver takes the packet-ins, and nobody waits for them.

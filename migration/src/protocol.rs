@@ -9,18 +9,20 @@
 //! | `erc` | master to slave, slave to master | source | 13 | 8 | 5 |
 //! | `erc-early` | the same; the target answers before it is master | source | 13 | 8 | 3 |
 //! | `erc-precopy` | the same; the commit and the state come before the cut | source | 16 | 12 | 3 |
+//! | `erc-checkpoint` | the same; a checkpoint is the cut, and the target answers its copies | source | 14 | 6 | 2 |
 //! | `erc-m2e-s2m` | master to equal, slave to master | source | 15 | 10 | 5 |
 //! | `erc-e2s-s2e` | equal to slave, slave to equal | target | 10 | 7 | 5 |
 //! | `erc-m2s-e2m` | master to slave, equal to master | target | 10 | 7 | 5 |
 //! | `erc-m2e-e2m` | master to equal, equal to master | target | 12 | 9 | 5 |
 //! | `elasticon` | master to slave, slave to master | source | 15 | 13 | 3 |
 //! | `elasticon-flow-removed` | the same, marked as published: not exact on Open vSwitch | source | 16 | 13 | 3 |
-//! | `direct` | master to slave, slave to master | source | 7 | 6 | 3 |
+//! | `direct` | master to slave, slave to master | source | 7 | 6 | 5 |
 //! | `naive` | the same, and nothing is handed over: loses answers | source | 4 | 3 | 0 |
 //!
 //! Messages include the `ROLE_STATUS` that a newer switch sends to a demoted master, which ElastiCon's authors
-//! did not have: they count 15. The window is how many hops the target holds packet-ins back for.
+//! did not have: they count 15. The window is the longest delay of a packet-in, in hops.
 
+mod checkpoint;
 mod direct;
 mod elasticon;
 mod erc;
@@ -56,6 +58,18 @@ impl Table {
     /// other.
     pub fn marks_by_role(&self) -> bool {
         self.target.iter().any(|rule| rule.steps.contains(&Step::MarkByRole))
+    }
+
+    /// Returns whether the source may hand over by a last checkpoint.
+    pub(crate) fn cuts_by_checkpoint(&self) -> bool {
+        self.source.iter().any(|rule| rule.steps.contains(&Step::TellLast))
+    }
+
+    /// Returns whether a source with so many candidates commits before any has answered. They cannot decline then.
+    pub(crate) fn commits_unasked(&self, candidates: usize) -> bool {
+        self.probe == Probe::None
+            || candidates == 1
+                && self.source.iter().any(|rule| rule.steps.contains(&Step::ChooseSole))
     }
 
     /// Returns whether the source's cut is `ROLE_STATUS`, which not every switch sends.
@@ -144,12 +158,16 @@ pub enum Fact {
     Withdrawn,
     /// The target has cut at another place than the source, and takes no further step.
     Diverged,
+    /// The target has copies of all packet-ins that the source has not answered.
+    Copied,
+    /// It has none, or cannot tell which are answered.
+    Uncopied,
 }
 
 /// What a party does.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Step {
-    /// Invites every candidate that is in step.
+    /// Invites the candidates.
     TellStart,
     /// Tells the source that this party takes part.
     TellReady,
@@ -191,6 +209,12 @@ pub enum Step {
     Finish,
     /// Counts a fact as known.
     Learn(Fact),
+    /// Chooses the candidate at once, if there is only one.
+    ChooseSole,
+    /// Learns [`Fact::Copied`] or [`Fact::Uncopied`].
+    CheckCopies,
+    /// Tells the target to take over once it has the checkpoint behind this party's last answer.
+    TellLast,
 }
 
 /// Which table a party runs.
@@ -232,6 +256,7 @@ impl Protocol {
             Self::Direct => &direct::TABLE,
             Self::Naive => &naive::TABLE,
             Self::ErcPrecopy => &precopy::TABLE,
+            Self::ErcCheckpoint => &checkpoint::TABLE,
         }
     }
 }

@@ -89,6 +89,10 @@ pub enum Message {
     BarrierRequest,
     /// From the switch: `OFPT_BARRIER_REPLY`.
     BarrierReply,
+    /// To the switch: `OFPT_PACKET_OUT` with the last checkpoint. From the sixth level of the cluster on.
+    CheckpointOut,
+    /// From the switch: that checkpoint, as `OFPT_PACKET_IN`.
+    CheckpointIn,
 }
 
 /// Marks that the log keeps for one migration.
@@ -115,7 +119,7 @@ pub struct Phases {
     pub take_over_us: u64,
     /// Source, within the others: from its proposal to the commit.
     pub commit_us: u64,
-    /// Target: how long it held packet-ins back.
+    /// How long packet-ins had to wait.
     pub window_us: u64,
     /// From the request to the finish.
     pub total_us: u64,
@@ -207,7 +211,17 @@ impl Report {
         // A winner that has waited for its lease, a replay or the applications' state proposes again.
         let is_finish = |mark: &&Mark| (mark.node, mark.what) == (winner, What::Proposed);
         let finished = self.marks.iter().rfind(is_finish).map(|mark| mark.at_us).max(released);
-        let cut = own_marker().or_else(|| self.at(winner, What::Got(Message::RoleReply)));
+        // The source stops when it is told so, which its clock may put too early.
+        let stopped = self.at(source, What::Sent(Message::CheckpointOut)).and_then(|_| {
+            self.at(source, What::Got(Message::Taken))
+                .max(self.at(winner, What::Sent(Message::Taken)))
+        });
+        // The switch refuses what the source answers once the claim is on its way, and the winner sends that again.
+        let deposed = first(winner, &told).and(self.at(winner, What::Sent(Message::RoleMaster)));
+        let cut = own_marker()
+            .or(stopped)
+            .or(deposed)
+            .or_else(|| self.at(winner, What::Got(Message::RoleReply)));
         let chosen = proposed.or(started);
         let ended = first(source, &over).max(chosen);
         let told = first(winner, &told).filter(|_| winner != source).or(ended);
@@ -253,7 +267,7 @@ impl Report {
 
 impl Message {
     /// Every kind of message.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 21] = [
         Self::Start,
         Self::Refuse,
         Self::Ready,
@@ -273,6 +287,8 @@ impl Message {
         Self::FlowDelete,
         Self::BarrierRequest,
         Self::BarrierReply,
+        Self::CheckpointOut,
+        Self::CheckpointIn,
     ];
 
     /// Returns whether parties send it to each other.
@@ -292,7 +308,14 @@ impl Message {
 
     /// Returns whether the switch sends it.
     pub fn is_from_switch(self) -> bool {
-        matches!(self, Self::RoleReply | Self::RoleStatus | Self::MarkerIn | Self::BarrierReply)
+        matches!(
+            self,
+            Self::RoleReply
+                | Self::RoleStatus
+                | Self::MarkerIn
+                | Self::BarrierReply
+                | Self::CheckpointIn
+        )
     }
 
     /// Returns the name that time lines and counters use.
@@ -317,6 +340,8 @@ impl Message {
             Self::FlowDelete => "FLOW_MOD(delete marker)",
             Self::BarrierRequest => "BARRIER_REQUEST",
             Self::BarrierReply => "BARRIER_REPLY",
+            Self::CheckpointOut => "PACKET_OUT(checkpoint)",
+            Self::CheckpointIn => "checkpoint",
         }
     }
 }

@@ -62,7 +62,10 @@ fn least_in_groups(root: &Path, membership: &str, figure: fn(u64, u64) -> u64) -
         };
         let of_group = |group: &Path| {
             let file = |name| read(root.join(controllers).join(group).join(name));
-            let (limit, used) = (field(&file(limit), "")?, field(&file(used), "")?);
+            // Above `memory.high`, the kernel throttles a process until it gives memory back.
+            let limit =
+                [limit, "memory.high"].into_iter().filter_map(|it| field(&file(it), "")).min()?;
+            let used = field(&file(used), "")?;
             let counts = file("memory.stat");
             let cached =
                 ["active", "inactive"].map(|list| field(&counts, &format!("{total}{list}_file ")));

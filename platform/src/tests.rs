@@ -78,13 +78,16 @@ fn the_tightest_control_group_counts_without_its_cached_files() {
         ("pod/memory.stat", "anon 600\ninactive_file 200\nactive_file 100\n"),
         ("pod/node/memory.max", "max\n"),
         ("pod/node/memory.current", "800\n"),
+        ("unit/memory.max", "max\n"),
+        ("unit/memory.high", "30\n"),
+        ("unit/memory.current", "10\n"),
         ("memory/memory.limit_in_bytes", "70\n"),
         ("memory/memory.usage_in_bytes", "20\n"),
     ] {
         fs::create_dir_all(root.path().join(file).parent().unwrap()).unwrap();
         fs::write(root.path().join(file), text).unwrap();
     }
-    let free = ["0::/pod/node", "4:memory:/hidden\n0::/", "0::/"]
+    let free = ["0::/pod/node", "4:memory:/hidden\n0::/", "0::/", "0::/unit"]
         .map(|membership| crate::procfs::free_in_groups(root.path(), membership));
-    assert_eq!(free, [Some(400), Some(50), None]);
+    assert_eq!(free, [Some(400), Some(50), None, Some(20)]);
 }

@@ -12,6 +12,9 @@ from dpkt.tcp import TCP
 from dpkt.udp import UDP
 
 from baton.app import LimitError
+from baton.app import app_pb2 as pb
+from baton.app.main import load
+from baton.app.runner import Runner
 from baton.app.testing import CommandError, Network
 
 EXAMPLES = Path(__file__).parents[2] / "apps" / "examples"
@@ -130,3 +133,19 @@ def test_a_kill_also_ends_what_a_second_file_keeps(tmp_path: Path) -> None:
         network.packet(1, b"import second; second.seen.append(1); switch.state['seen'] = second.seen")
         network.kill_owner()
     assert network.state["seen"] == [1]
+
+
+def test_a_state_in_pieces_is_whole_at_the_first_event(tmp_path: Path) -> None:
+    runner = Runner(load(script(tmp_path, version=2)), str, print)
+    first = pb.Update(changes=[pb.Change(key="a", value=b"1"), pb.Change(key="b", value=b"2")])
+    last = pb.Update(changes=[pb.Change(key="a")], version=1, ports=[pb.Port(number=7)])
+    check = b"assert dict(switch.state) == {'b': 2, 'from': 1} and list(switch.ports) == [7]"
+    inputs = [
+        pb.Input(load=pb.Load()),
+        pb.Input(number=1, update=first),
+        pb.Input(update=last),
+        pb.Input(number=2, gained=pb.Empty()),
+        pb.Input(number=3, packet=pb.Packet(data=check)),
+    ]
+    replies = [reply for answer in runner.answer(pb.ToApp(inputs=inputs)) for reply in answer.replies]
+    assert [(it.number, it.error) for it in replies] == [(1, ""), (2, ""), (3, "")]

@@ -70,12 +70,9 @@ def backlog() -> Canvas:
 def race() -> Canvas:
     c = Canvas("The first marker that reaches the source decides a race", 280)
     source, switch = c.box(85, 150, "source\ninvites"), c.box(660, 150, "switch\nsends the markers\nto the source", width=150)
-    c.path(source, c.box(370, 75, "near standby\nbecomes the target", "blue", 200), switch)
-    c.path(source, c.box(370, 150, "distant standby\nloses", width=200), switch, colour="grey")
-    c.arrow(source, c.box(370, 225, "other candidate\nmust first fetch the state", width=200), dashed=True)
-    c.text(200, 98, "at once", "blue")
-    c.text(220, 139, "at once")
-    c.text(200, 200, "later")
+    c.path(source, c.box(370, 75, "near candidate\nbecomes the target", "blue", 200), switch)
+    c.path(source, c.box(370, 150, "distant candidate\nloses", width=200), switch, colour="grey")
+    c.arrow(source, c.box(370, 225, "frozen candidate\ndelays nothing", width=200), dashed=True)
     c.text(545, 96, "first marker", "blue")
     c.text(526, 165, "second marker")
     return c
@@ -270,6 +267,12 @@ def protocols() -> dict[str, list[Message]]:
             start, Message("T", "W", "barrier"), Message("W", "T", "barrier reply"), ready._replace(at_source="proposes the commit"),
             state, mark._replace(at_target="has the commit"), cut._replace(at_source=""), *barrier,
             Message("S", "T", "changes, end_migration", at_target="answers"), claim, granted,
+        ],
+        "erc-checkpoint": [
+            Message("S", "T", "start, local_state", "proposes the commit"), Message("T", "W", "barrier"), Message("W", "T", "barrier reply"),
+            ready, Message("T", "S", "taken", at_target="has the commit"), Message("S", "W", "send the last checkpoint", "stops: the cut"),
+            Message("S", "T", "changes, end_migration"), Message("W", "T", "checkpoint"),
+            Message("T", "W", "role MASTER, barrier", at_target="answers its copies"),
         ],
         "erc-e2s-s2e": [
             mark, cut, state, Message("T", "S", "taken"), Message("S", "W", "role SLAVE", "has the commit"),

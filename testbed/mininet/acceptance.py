@@ -12,8 +12,9 @@ three views must agree: the role that Open vSwitch tells, the owner in the log, 
 pingall must lose nothing before, during and after. Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, waits, tls): --rounds 13 --frames 1000
+# scenario(short, waits, tls): --rounds 14 --frames 1000
 # scenario(long, busy, tls): --full
+# scenario(long, busy, tls): --only erc-checkpoint --rounds 3334
 # scenario(long, busy, tls): --protocols OpenFlow10
 # scenario(long, busy, tls): --protocols OpenFlow15
 
@@ -60,6 +61,7 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--full", action="store_true", help="the full run")
     parser.add_argument("--rounds", type=int, help="moves of every switch")
+    parser.add_argument("--only", help="the protocol of all moves; the roles are then compared only in the end")
     parser.add_argument("--rate", type=int, default=200, help="frames a second")
     parser.add_argument("--frames", type=int, help="frames to send at least")
     parser.add_argument(
@@ -182,8 +184,8 @@ def run(net, cluster, arguments):
     start = time.monotonic()
     for number in range(arguments.rounds):
         for switch in net.switches:
-            moves.append(move(cluster, switch, number, arguments.protocols))
-            disagreements += disagreement(cluster, switch)
+            moves.append(move(cluster, switch, number, arguments.protocols, arguments.only))
+            disagreements += [] if arguments.only else disagreement(cluster, switch)
         if number == arguments.rounds // 2:
             ping_loss.append(net.pingAll())
         say(f"round {number + 1} of {arguments.rounds}, {receivers[0].count()} frames")
@@ -228,6 +230,7 @@ PROGRAMME = [
     ("erc", "next"),
     ("erc-early", "next"),
     ("erc-precopy", "next"),
+    ("erc-checkpoint", "next"),
     ("elasticon", "next"),
     ("direct", "next"),
     ("erc-m2e-s2m", "next"),
@@ -241,9 +244,9 @@ PROGRAMME = [
 ]
 
 
-def move(cluster, switch, number, protocols):
+def move(cluster, switch, number, protocols, only=None):
     """Moves a switch as the programme says; returns what `baton migrate` told."""
-    protocol, to = PROGRAMME[number % len(PROGRAMME)]
+    protocol, to = (only, "next") if only else PROGRAMME[number % len(PROGRAMME)]
     # Its cut is that the switch tells of a lost role, which OpenFlow 1.0 cannot.
     if protocol == "direct" and protocols == "OpenFlow10":
         refused, _, talk = cluster.call("migrate", switch.dpid, "--protocol", protocol, "--auto")

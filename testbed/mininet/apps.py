@@ -39,7 +39,7 @@ ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "apps/examples"
 PYTHON = ROOT / "target/python/bin/python"
 ETHERTYPE, RATE = 0x88B6, 300
-PROTOCOLS = ("erc", "erc-precopy", "erc-early", "direct", "elasticon")
+PROTOCOLS = ("erc", "erc-checkpoint", "erc-precopy", "erc-early", "direct", "elasticon")
 
 NUMBERING = """
 from baton.app import PASS, App

@@ -26,7 +26,7 @@ from mininet.topo import SingleSwitchTopo
 
 RATE = 1_000
 MOST_TWICE = 64
-PROTOCOLS = ("erc", "erc-precopy", "direct", "erc-early")
+PROTOCOLS = ("erc", "erc-checkpoint", "erc-precopy", "direct", "erc-early")
 
 
 def main():

@@ -22,7 +22,7 @@ ADDRESS = "127.0.0.1:9091"
 MIGRATIONS = 200
 TOLERANCE = 0.05
 # The protocols of one round take turns, because some need the hot peer that another leaves.
-ROUNDS = ["erc erc-early erc-precopy", "elasticon elasticon-flow-removed direct naive", "erc-m2e-s2m erc-m2e-e2m erc-m2s-e2m", "erc-e2s-s2e"]
+ROUNDS = ["erc erc-early erc-precopy erc-checkpoint", "elasticon elasticon-flow-removed direct naive", "erc-m2e-s2m erc-m2e-e2m erc-m2s-e2m", "erc-e2s-s2e"]
 
 
 # scenario(long, busy)

@@ -26,7 +26,7 @@ from delivery import until_down, until_in_force
 from harness import kill, say, vsctl
 
 # In this order, each finds the roles that it needs when two nodes take turns.
-EXACT = ("erc-early", "erc-precopy", "direct", "elasticon", "erc-m2e-s2m", "erc-m2e-e2m", "erc-m2s-e2m", "erc-e2s-s2e", "erc")
+EXACT = ("erc-early", "erc-checkpoint", "erc-precopy", "direct", "elasticon", "erc-m2e-s2m", "erc-m2e-e2m", "erc-m2s-e2m", "erc-e2s-s2e", "erc")
 DELIVERIES = ("best-effort", "at-least-once", "exactly-once")
 MOVES_A_KILL = 5
 OS_KEN = f"{ROOT}/target/guests/bin/osken-manager --ofp-listen-host 127.0.0.1 --ofp-tcp-listen-port {{port}}"

@@ -17,6 +17,7 @@ import random_files
 from gymnasium.utils.env_checker import check_env
 
 from tables import checked_summary
+from windows import distant, loopback, reported, state
 
 BATON, VIRTUAL = os.environ["BATON"], "--virtual-time"
 PAGE = (Path(__file__).parents[2] / "docs/experiments.md").read_text()
@@ -75,18 +76,26 @@ def simulated():
     runs = example("elastic", VIRTUAL), run(text_of("elastic"), VIRTUAL)
     first, second = ({it.name: it.read_text() for it in (*folder.glob("*.csv"), *folder.glob("*/*.svg"))} for _, folder in runs)
     assert first == second and {"owners.csv", "comparison.svg", "nodes.svg", "by-min-nodes-nodes.svg"} <= set(first)
+    pd.DataFrame({"s1": [2000, 0]}, pd.date_range("2026-05-01", periods=2, freq="5D")).to_csv("days.csv")
+    file = {"topology": "linear,1", "nodes": 2, "load": {"kind": "trace", "file": "days.csv", "speed": 86_400}, "compare": {"policy": "none"}}
+    assert 450_000 < run(json.dumps(file), VIRTUAL)[0].mean_load_variance[0] < 550_000, "one of two nodes is loaded for half of the run"
 
 
 def papers() -> None:
     """The tables of docs/results.md have the figures of their examples."""
     page = (Path(__file__).parents[2] / "docs/results.md").read_text().split("## The papers' studies")[1]
     subprocess.run(["sh", "-ec", re.search(r"(?s)```sh\n(.*?)```", page)[1]], check=True, capture_output=True)
-    means = checked_summary(Path("link-load-results")).total_mean_ms
-    rows = [f"{erc:.1f} ms | {other:.1f} ms | {100 * (1 - erc / other):.0f} % |" for erc, other in zip(means[::2], means[1::2])]
+    rows = []
+    for summary in checked_summary(Path("link-load-results")), run(text_of("link-load").replace("delay_log: false", ""), VIRTUAL)[0]:
+        for erc, other in zip(summary[::2].itertuples(), summary[1::2].itertuples()):
+            times = f"{erc.total_mean_ms:.1f} ms | {other.total_mean_ms:.1f} ms | {100 * (1 - erc.total_mean_ms / other.total_mean_ms):.0f} %"
+            rows.append(f"{times} | {erc.pause_mean_ms:.1f} ms | {other.pause_mean_ms:.1f} ms |")
+    unequal = subprocess.check_output(re.search(r"(?m)^testbed bench migration --virtual.*", page)[0].split(), text=True)
+    rows += [f"| {it} |" for it in re.findall(r"(?m)^own +erc .* (\d+ %)", unequal)]
     rows += [f"`{it.case}` | {it.total_p50_ms:.1f} ms | {it.mean_settled_p50_ms:.1f} ms |" for it in example("variants", VIRTUAL)[0].itertuples()]
-    bursts = example("link-bursts", VIRTUAL)[0].itertuples()
-    rows += [f"{it.total_mean_ms:.1f} ms | {it.total_p99_ms:.1f} ms | {it.mean_messages_each:.1f} |" for it in bursts]
-    assert len(rows) == 12 and all(row in page for row in rows), rows
+    bursts = run(text_of("link-bursts").replace("repetitions: 2", "repetitions: 20"), VIRTUAL)[0].itertuples()
+    rows += [f"{it.total_mean_ms:.1f} ms | {it.total_p99_ms:.1f} ms | {it.pause_mean_ms:.1f} ms | {it.mean_messages_each:.1f} |" for it in bursts]
+    assert len(rows) == 20 and all(row in page for row in rows), rows
 
 
 def policies():
@@ -162,7 +171,19 @@ def gym() -> None:
         assert sum(env.step(0)[1] for _ in range(9)) < 2 * agent["total"] < 0
     with agent["Environment"]({"topology": "ring,3", "duration": "3s", "faults": [{"at": "1500ms", "kill": it} for it in (1, 2)]}) as env:
         env.reset(seed=1)
-        assert env.step(0)[1] < -1, "the last step of a dead cluster has the worst reward"
+        assert env.step(0)[2:4] == (False, False) and env.step(0)[1] <= -1, "the last step of a dead cluster has the worst reward"
+    far = {"topology": "linear,1", "delays": [{"delay": "100ms"}], "policy_every": "500ms"}
+
+    def total(shift, **more):
+        with agent["Environment"](far, **more) as env:
+            steps = [env.reset(seed=1)]
+            for _ in range(19):
+                steps.append(env.step((steps[-1][0]["owners"][0] + shift) % 3))
+            assert steps[-1][3], "every step takes place, also during a move"
+            return sum(it[1] for it in steps[1:])
+
+    assert total(1) < total(0), "moving in circles earns less than resting"
+    assert total(1, reward=lambda _, info: info["moved"]) >= 3
 
 
 def idle(tries="20"):
@@ -191,4 +212,5 @@ if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as home:
         os.chdir(home)
         for part, *value in (it.split("=") for it in sys.argv[1:]):
-            {it.__name__: it for it in (examples, simulated, papers, policies, learners, gym, agreement, drawn, failovers, idle, large)}[part](*value)
+            parts = examples, simulated, papers, policies, learners, gym, agreement, drawn, failovers, idle, large
+            {it.__name__: it for it in (*parts, distant, loopback, state, reported)}[part](*value)

@@ -3,6 +3,7 @@
 #
 # scenario(short, busy, host): simulated papers policies learners gym
 # scenario(long, alone, host): examples agreement failovers idle large
+# scenario(long, alone): distant loopback state reported
 set -euo pipefail
 . "$(dirname "$0")/../common.sh"
 

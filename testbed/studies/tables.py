@@ -11,8 +11,12 @@ def half_width(samples):
     return stats.t.ppf(0.975, len(samples) - 1) * samples.sem() if len(samples) > 1 else math.nan
 
 
+def studied(migrations, column):
+    return migrations[column].where(migrations.reason != "experiment: preparation")
+
+
 def times(name, migrations):
-    ms = migrations[f"{name}_us"].astype(float) / 1000
+    ms = studied(migrations, f"{name}_us").astype(float) / 1000
     medians, means = (ms.groupby(migrations.repetition).agg(it) for it in ("median", "mean"))
     found = {f"p{it}": ms.quantile(it / 100) for it in (50, 95, 99)} | {"mean": ms.mean(), "mean_ci95": half_width(means)}
     found |= {"p50_low": medians.mean() - half_width(medians), "p50_high": medians.mean() + half_width(medians)}
@@ -32,13 +36,14 @@ def by_run(runs, migrations, timeline):
         repeated=sums.repeated,
         response_mean_ms=sums.ms / (sums["count"] - sums.lost),
         imbalance=(loads.max() / loads.mean()).groupby("repetition").mean(),
+        load_variance=loads.var(ddof=0).groupby("repetition").mean(),
         nodes=loads.size().groupby("repetition").mean(),
         migrations=total(migrations.outcome == "done"),
         aborted=total(migrations.outcome != "done"),
         cost_messages=total(migrations.messages),
         cost_pause_ms=total(migrations.pause_us) / 1000,
-        total_p50_ms=each(migrations.total_us).median() / 1000,
-        total_p95_ms=each(migrations.total_us).quantile(0.95) / 1000,
+        total_p50_ms=each(studied(migrations, "total_us")).median() / 1000,
+        total_p95_ms=each(studied(migrations, "total_us")).quantile(0.95) / 1000,
     )
 
 

@@ -64,12 +64,12 @@ fn a_seed_decides_everything(scale: u64) {
 }
 
 fn without_a_fault_each_packet_in_is_answered_once_and_in_order(scale: u64) {
-    let outcome = run(Options { runs: 50 * scale, faults: 0, ..Options::default() });
+    let outcome = run(Options { runs: 70 * scale, faults: 0, ..Options::default() });
     assert_faultless(&outcome);
     let tally = &outcome.tally;
     assert_eq!(
         (tally.migrations, tally.lost, tally.twice, tally.reordered),
-        (300 * scale, 0, 0, 0)
+        (420 * scale, 0, 0, 0)
     );
     assert!(tally.raised > 5_000 * scale, "there was hardly any traffic: {tally:?}");
     let exact = Protocol::ALL.into_iter().filter(|protocol| protocol.is_exact());

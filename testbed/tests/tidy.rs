@@ -63,9 +63,10 @@ const DEPENDENCIES: [(&str, &str); 29] = [
     // `baton-node` checks the nodes' settings. `futures-util` waits for thousands of switches at once.
     // `balance` plans in virtual time too. `distrs` has Student's t.
     // `consensus` has the timing from which virtual time derives its failovers.
-    ("controller/lab", "openflow balance consensus migration platform vswitch baton-node baton-pki baton-proto bytes
+    // `time` reads the dates of traces.
+("controller/lab", "openflow balance consensus migration platform vswitch baton-node baton-pki baton-proto bytes
         clap csv distrs futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
-        serde_norway tempfile thiserror tokio tokio-rustls toml tonic"),
+        serde_norway tempfile thiserror time tokio tokio-rustls toml tonic"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow ovsdb network migration balance consensus vswitch baton-app baton-pki baton-proto
         baton-addresses baton-chains baton-moves baton-multicast baton-schedules

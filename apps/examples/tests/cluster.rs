@@ -42,7 +42,7 @@ async fn counts(lab: &Lab) -> (u64, u64) {
 async fn move_in_every_way(lab: &Lab) {
     let switch = &lab.switches[0];
     for protocol in
-        ["erc", "erc-early", "erc-precopy", "direct", "elasticon", "race", "race", "race"]
+        ["erc", "erc-early", "erc-precopy", "direct", "elasticon", "erc-checkpoint", "race", "race"]
     {
         switch.answers(20).await.unwrap();
         let next = lab.another(lab.owner(switch).await.unwrap());

@@ -101,6 +101,8 @@ pub struct Options {
     pub durable: Vec<String>,
     /// Whether it has a [copy for the cluster](Application::cluster_copy). The node finds that out by itself.
     pub has_cluster_copy: bool,
+    /// Whether it takes a large state in pieces. The node finds that out by itself.
+    pub takes_updates: bool,
 }
 
 impl Options {

@@ -41,6 +41,19 @@ pub enum Input {
     /// The next event sees these keys of the cluster's state as they were before its own write. That has committed, and a crash
     /// has kept the rest of the event from taking effect.
     Rewind(Vec<(String, Option<Item>)>),
+    /// More of the state that [`Self::Load`] has begun. It comes only with [`Options::takes_updates`](crate::Options::takes_updates).
+    Update {
+        /// The switch.
+        dpid: Dpid,
+        /// The number that an empty reply repeats; 0 if none is wanted.
+        number: u64,
+        /// The version of the state.
+        version: u32,
+        /// Its changes, in order.
+        changes: Vec<Change>,
+        /// Further ports.
+        ports: Vec<Port>,
+    },
 }
 
 /// What has happened at a switch. Each has a handler in [`Application`](crate::Application).

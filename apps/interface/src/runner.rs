@@ -35,7 +35,7 @@ impl Runner {
     pub fn options(&self) -> Options {
         let mut options = Options::default();
         self.app.options(&mut options);
-        Options { has_cluster_copy: self.cluster_copy.is_some(), ..options }
+        Options { has_cluster_copy: self.cluster_copy.is_some(), takes_updates: true, ..options }
     }
 
     /// Returns what makes the reply to an [`Event::Work`], for another thread. [`Self::handle`] would run it at once.
@@ -66,6 +66,13 @@ impl Runner {
     pub fn handle(&mut self, input: Input) -> Option<(Dpid, Reply)> {
         match input {
             Input::Load { dpid, state, ports } => drop(self.switches.insert(dpid, (state, ports))),
+            Input::Update { dpid, number, version, changes, ports } => {
+                let (state, known) = self.switches.entry(dpid).or_default();
+                changes.iter().for_each(|change| state.apply(change));
+                state.version = version;
+                known.extend(ports);
+                return (number > 0).then(|| (dpid, Reply { number, ..Reply::default() }));
+            }
             Input::Shared(shared) => self.shared = shared,
             Input::Lost(dpid) => {
                 self.switches.remove(&dpid);

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 
 /// A map of keys to bytes. Copies share their values.
@@ -38,6 +39,13 @@ impl State {
     /// Returns all keys with their values, in order.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&str, &[u8])> {
         self.items.iter().map(|(key, value)| (&**key, &**value))
+    }
+
+    /// Returns the changes that set all keys after `key`, in order.
+    #[doc(hidden)]
+    pub fn after(&self, key: &str) -> impl Iterator<Item = Change> {
+        let later = self.items.range::<str, _>((Bound::Excluded(key), Bound::Unbounded));
+        later.map(|(key, value)| Change { key: key.clone(), value: Some(Arc::clone(value)) })
     }
 
     /// Returns whether it has no key.

@@ -7,7 +7,7 @@ use migration::engine::{
     Action, Barrier, Engine, Event, PeerMessage, Proposal, Side, Standing, SwitchEvent, Terms,
 };
 use migration::ownership::{NodeId, Protocol, Rule, Token};
-use migration::report::{Mark, Report, What};
+use migration::report::{Mark, Message, Report, What};
 use migration::{MigrationId, gate::Order};
 use openflow::Role;
 use std::cmp::Reverse;
@@ -37,6 +37,11 @@ pub trait Medium {
             .windows(2)
             .fold(0, |at, hop| self.arrival_us(hop[0], hop[1], at))
             + self.commit_us(node)
+    }
+
+    /// Returns whether standbys keep copies of packet-ins.
+    fn has_copies(&self) -> bool {
+        true
     }
 
     /// Returns how long a candidate of a race lets the others go first.
@@ -112,6 +117,8 @@ enum Request {
     Barrier(Barrier),
     /// A flow whose removal is told.
     Cut,
+    /// The last checkpoint for a target, and when the message beside it arrives there.
+    Checkpoint(NodeId, u64),
 }
 
 /// A hand-over under way.
@@ -149,8 +156,8 @@ impl World {
         let targets = candidates.iter().map(|&node| (node, Engine::target(terms, node)));
         let was_equal = protocol.table().exchange.target_was_equal;
         let invites = protocol.table().starts == Side::Source;
-        let engine =
-            Engine::source(terms, candidates).inviting(|node| !invites || medium.is_standby(node));
+        let engine = Engine::source(terms, candidates)
+            .inviting(|node| !invites || candidates.len() > 1 || medium.is_standby(node));
         let mut world = Self {
             source,
             parties: targets.chain([(source, engine)]).collect(),
@@ -168,16 +175,13 @@ impl World {
         world
     }
 
-    /// Lets each candidate begin once it is in step, and the source with the first of them.
+    /// Lets the parties begin: at once in a race, and otherwise when the target is in step.
     fn begin(&mut self, medium: &mut dyn Medium, candidates: &[NodeId], invites: bool) {
         let (source, open) = (self.source, Arrival::Event(Event::Log(Standing::Open)));
         self.mark(source, Some((What::Opened, None)));
         for &node in candidates {
-            let at = if medium.is_standby(node) {
-                self.now
-            } else {
-                self.now + medium.catch_up_us(source, node)
-            };
+            let lag_us = if medium.is_standby(node) { 0 } else { medium.catch_up_us(source, node) };
+            let at = self.now + if candidates.len() > 1 { 0 } else { lag_us };
             self.push(at, Place::Node(source), Arrival::Event(Event::InStep(node)));
             self.push(at, Place::Node(source), open.clone());
             if !invites {
@@ -252,10 +256,19 @@ impl World {
     }
 
     fn deliver(&mut self, medium: &mut dyn Medium, node: NodeId, event: Event) {
+        if matches!(event, Event::Peer { message: PeerMessage::Last, .. }) {
+            self.mark(node, Some((What::Got(Message::CheckpointIn), None)));
+        }
         self.mark(node, event.what());
         let Some(engine) = self.parties.get_mut(&node) else { return };
         let mut actions = Vec::new();
+        engine.use_copies(medium.has_copies());
         engine.handle(event, &mut actions);
+        // The switch refuses what the source answers once the claim is on its way.
+        let claims = |it: &Action| matches!(it, Action::AskRole { role: Role::Master, .. });
+        if engine.terms().protocol.table().needs_role_status() && actions.iter().any(claims) {
+            medium.gate(self.source, Order::Shadow);
+        }
         for action in actions {
             self.carry_out(medium, node, action);
         }
@@ -279,6 +292,11 @@ impl World {
             Action::SendMarker { of } => self.request(medium, node, Request::Marker(of)),
             Action::SendBarrier(barrier) => self.request(medium, node, Request::Barrier(barrier)),
             Action::CutFlow => self.request(medium, node, Request::Cut),
+            Action::Tell { to, message: PeerMessage::Last } => {
+                self.mark(node, Some((What::Sent(Message::CheckpointOut), None)));
+                let told_at = medium.arrival_us(Place::Node(node), Place::Node(to), self.now);
+                self.request(medium, node, Request::Checkpoint(to, told_at));
+            }
             Action::Tell { to, message } => self.tell(medium, node, to, message),
             Action::Propose(proposal) => {
                 let is_last = proposal == Proposal::Finish;
@@ -326,6 +344,14 @@ impl World {
                 self.reply(medium, from, SwitchEvent::BarrierReply(barrier))
             }
             Request::Cut => self.send_flow_removed(medium),
+            Request::Checkpoint(to, told_at) => {
+                let at = told_at.max(medium.arrival_us(Place::Switch, Place::Node(to), self.now));
+                self.push(
+                    at,
+                    Place::Node(to),
+                    Arrival::Event(Event::Peer { from, message: PeerMessage::Last }),
+                );
+            }
         }
     }
 

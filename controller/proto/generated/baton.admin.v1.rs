@@ -2182,7 +2182,7 @@ pub struct ChangeSettingsRequest {
     /// best-effort, at-least-once or exactly-once; for a switch also default, which is that of the cluster.
     #[prost(string, optional, tag = "2")]
     pub delivery: ::core::option::Option<::prost::alloc::string::String>,
-    /// erc, erc-early or erc-precopy.
+    /// erc, erc-early, erc-precopy or erc-checkpoint.
     #[prost(string, optional, tag = "3")]
     pub protocol: ::core::option::Option<::prost::alloc::string::String>,
     #[prost(string, tag = "4")]
@@ -2583,7 +2583,7 @@ pub struct MigrateRequest {
     /// Nodes that it may move to, the preferred one first. The owner is left out.
     #[prost(uint64, repeated, tag = "2")]
     pub candidates: ::prost::alloc::vec::Vec<u64>,
-    /// erc, erc-early, erc-precopy, erc-m2e-s2m, erc-e2s-s2e, erc-m2s-e2m, erc-m2e-e2m, elasticon, elasticon-flow-removed,
+    /// erc, erc-early, erc-precopy, erc-checkpoint, erc-m2e-s2m, erc-e2s-s2e, erc-m2s-e2m, erc-m2e-e2m, elasticon, elasticon-flow-removed,
     /// direct, naive.
     #[prost(string, tag = "3")]
     pub protocol: ::prost::alloc::string::String,

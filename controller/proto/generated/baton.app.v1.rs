@@ -38,6 +38,9 @@ pub struct Hello {
     /// Whether one node is to give it the events of the whole cluster, as those of the switch 2^64 - 1.
     #[prost(bool, tag = "8")]
     pub has_cluster_copy: bool,
+    /// Whether it takes a large state as an empty Load and many Updates. Otherwise it must load all of it within apps.timeout_ms.
+    #[prost(bool, tag = "9")]
+    pub takes_updates: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ToApp {
@@ -63,7 +66,7 @@ pub struct Input {
     pub removal: ::core::option::Option<Removal>,
     #[prost(
         oneof = "input::Kind",
-        tags = "4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
+        tags = "4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 20"
     )]
     pub kind: ::core::option::Option<input::Kind>,
 }
@@ -113,6 +116,9 @@ pub mod input {
         /// event after its write. An application that ignores this writes again.
         #[prost(message, tag = "18")]
         Rewind(super::Shared),
+        /// More of the state that load has begun; no handler is called. It gets an empty reply if it has a number.
+        #[prost(message, tag = "20")]
+        Update(super::Update),
     }
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -159,6 +165,17 @@ pub struct Load {
     >,
     #[prost(uint32, tag = "2")]
     pub version: u32,
+    #[prost(message, repeated, tag = "3")]
+    pub ports: ::prost::alloc::vec::Vec<Port>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Update {
+    /// In order.
+    #[prost(message, repeated, tag = "1")]
+    pub changes: ::prost::alloc::vec::Vec<Change>,
+    #[prost(uint32, tag = "2")]
+    pub version: u32,
+    /// Further ports.
     #[prost(message, repeated, tag = "3")]
     pub ports: ::prost::alloc::vec::Vec<Port>,
 }

@@ -14,6 +14,9 @@ pub(super) fn on_protocol(protocol: Protocol) -> &'static str {
         Protocol::ErcPrecopy => {
             "for distant nodes, slow disks and much state: takes longer, but packet-ins wait for no commit"
         }
+        Protocol::ErcCheckpoint => {
+            "the shortest window: two hops; with one candidate, it cannot be cancelled"
+        }
         Protocol::ErcM2eS2m => {
             "like erc, but the old owner stays EQUAL as a hot peer, so that the switch can return soon"
         }

@@ -70,7 +70,9 @@ async fn as_group(
             true => {
                 ("--finish-backlog", "a group always hands its queued packet-ins to the new owner")
             }
-            false => ("--protocol", "a group moves by erc"),
+            false => {
+                ("--protocol", "a group moves by the protocol of `baton cluster set --protocol`")
+            }
         };
         return Err(Failure::new(Exit::Usage, flag, why)
             .hint("nothing has changed")
@@ -104,6 +106,12 @@ async fn one(
             out::notice(line(&record).trim_end());
         }
         if tracker.is_last(&record) {
+            if record.state == "done" && record.protocol != options.protocol.name() {
+                out::notice(format!(
+                    "it migrated by {}, because the target could not use copies of the switch's packet-ins; see: baton switch show {}",
+                    record.protocol, switch.dpid
+                ));
+            }
             let answer = Answer::new(&record, tracker.asked.elapsed());
             out::show(common.output, &answer, |_| match record.state.as_str() {
                 "planned" | "unchanged" => line(&record),

@@ -113,6 +113,16 @@ impl Chain {
         has_changed
     }
 
+    pub(crate) fn is_loaded(&self, app: usize) -> bool {
+        self.apps[app].is_loaded
+    }
+
+    /// Returns a number that no other question has.
+    pub(crate) fn next_number(&mut self) -> u64 {
+        self.number += 1;
+        self.number
+    }
+
     /// Returns how many events wait.
     pub fn len(&self) -> usize {
         self.jobs.len()

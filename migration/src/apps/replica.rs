@@ -54,6 +54,8 @@ pub struct Replica {
     /// The version that a hand-over has named.
     wanted: Option<Version>,
     undo: Option<Undo>,
+    /// The changes since [`Self::watch`], unless the whole state was replaced.
+    changed: Option<BTreeMap<String, Vec<Change>>>,
     /// The least count of the next version.
     least_count: u64,
     entry: Assembly,
@@ -174,7 +176,9 @@ impl Replica {
     /// Returns to that state, because a replay makes the later changes again.
     pub(crate) fn revert(&mut self) {
         match self.confirmed.take() {
-            Some(it) if it.is_current => (self.version, self.states) = (it.version, it.states),
+            Some(it) if it.is_current => {
+                (self.version, self.states, self.changed) = (it.version, it.states, None)
+            }
             Some(_) => self.doubt(),
             None => {}
         }
@@ -227,7 +231,7 @@ impl Replica {
                 &changes,
             );
         }
-        apply(&mut self.states, app, version, &changes);
+        self.apply(app, version, &changes);
         self.unsent_bytes += app.len() + changes.iter().map(Change::bytes).sum::<usize>();
         let unsent = self.unsent.entry(app.to_owned()).or_default();
         unsent.0 = version;
@@ -253,7 +257,7 @@ impl Replica {
     pub(crate) fn end_undo(&mut self, are_refused: bool) {
         match self.undo.take() {
             _ if !are_refused => {}
-            Some(undo) => self.version = Some(undo.apply(&mut self.states)),
+            Some(undo) => (self.version, self.changed) = (Some(undo.apply(&mut self.states)), None),
             None => self.doubt(),
         }
     }
@@ -319,6 +323,25 @@ impl Replica {
             ..Self::default()
         };
         self.confirmed.get_or_insert(Box::new(before));
+        self.changed = None;
+    }
+
+    fn apply(&mut self, app: &str, version: u32, changes: &[Change]) {
+        let state = self.states.entry(app.to_owned()).or_default();
+        state.version = version;
+        changes.iter().for_each(|change| state.apply(change));
+        if let Some(changed) = &mut self.changed {
+            changed.entry(app.to_owned()).or_default().extend_from_slice(changes);
+        }
+    }
+
+    /// Keeps the changes until [`Self::take_changed`].
+    pub(crate) fn watch(&mut self) {
+        self.changed.get_or_insert_default();
+    }
+
+    pub(crate) fn take_changed(&mut self) -> Option<BTreeMap<String, Vec<Change>>> {
+        self.changed.take()
     }
 
     fn catch_up(&mut self) {
@@ -335,7 +358,7 @@ impl Replica {
         {
             let Some(Entry { to, changes, .. }) = self.waiting.remove(next) else { break };
             for (app, (version, changes)) in changes {
-                apply(&mut self.states, &app, version, &changes);
+                self.apply(&app, version, &changes);
             }
             (self.version, self.is_current) = (Some(to), true);
         }
@@ -343,12 +366,6 @@ impl Replica {
         self.is_current = (self.is_current || (self.wanted.is_some() && !self.awaits()))
             && self.waiting.is_empty();
     }
-}
-
-fn apply(states: &mut States, app: &str, version: u32, changes: &[Change]) {
-    let state = states.entry(app.to_owned()).or_default();
-    state.version = version;
-    changes.iter().for_each(|change| state.apply(change));
 }
 
 #[cfg(test)]

@@ -408,7 +408,11 @@ impl Stream {
         self.head.map_or(self.dropped, |head| head.number)
     }
 
-    fn find(&self, position: Position) -> Option<Stamp> {
+    pub(crate) fn head(&self) -> Option<Stamp> {
+        self.head
+    }
+
+    pub(crate) fn find(&self, position: Position) -> Option<Stamp> {
         let answered = self.answered.filter(|stamp| stamp.position.is_at(position));
         answered
             .or_else(|| self.queue.runs().find_map(|run| run.find(position)))

@@ -19,7 +19,7 @@ pub struct Cost {
     pub notices: usize,
     /// One-way messages on the critical path, from the start until both parties are where they are to be.
     pub hops: Hops,
-    /// Hops from the target's cut to its release: how long it holds packet-ins back.
+    /// Hops from the source's last answer that takes effect to the target's first.
     pub window: u32,
 }
 
@@ -144,6 +144,7 @@ impl World {
     }
 
     fn play(&mut self) {
+        self.targets.iter_mut().for_each(|engine| engine.use_copies(true));
         self.tell_all(Hops::default());
         while let Some((path, from, to, arrival)) = self.wire.pop_front() {
             match arrival {
@@ -185,7 +186,22 @@ impl World {
     }
 
     fn carry_out(&mut self, at: Party, path: Hops, action: Action) {
+        let deposes = matches!(action, Action::AskRole { role: Role::Master, .. })
+            && self.source.table.needs_role_status();
+        if deposes
+            || matches!(
+                action,
+                Action::Gate(Order::Cut) | Action::Tell { message: PeerMessage::Last, .. }
+            )
+        {
+            self.cut.get_or_insert(path);
+        }
         match action {
+            Action::Tell { to, message: PeerMessage::Last } => {
+                // The checkpoint goes to the switch and on to the target, beside this message.
+                self.cost.messages += 2;
+                self.tell(at, to, path.then(Party::Switch), PeerMessage::Last);
+            }
             Action::AskRole { role, .. } => self.request(at, path, Request::Role(role)),
             Action::SendMarker { of } => self.request(at, path, Request::Marker(of)),
             Action::SendBarrier(barrier) => self.request(at, path, Request::Barrier(barrier)),
@@ -193,12 +209,16 @@ impl World {
             Action::CutFlow => self.request(at, path, Request::Cut),
             Action::Tell { to, message } => self.tell(at, to, path, message),
             Action::Propose(proposal) => self.propose(at, path, &proposal),
-            Action::Gate(Order::Cut) => self.cut = Some(path),
             Action::Gate(Order::Release | Order::ReleaseAll) => {
                 self.cost.window = self.cut.map_or(0, |cut| path.total() - cut.total());
             }
             Action::Gate(
-                Order::Buffer | Order::Shadow | Order::Mark(_) | Order::Choose(_) | Order::Drop,
+                Order::Buffer
+                | Order::Cut
+                | Order::Shadow
+                | Order::Mark(_)
+                | Order::Choose(_)
+                | Order::Drop,
             )
             | Action::SetTimer(_)
             | Action::ClearTimer(_)
@@ -299,7 +319,8 @@ mod tests {
             (Protocol::ErcM2eE2m, 12, hops(3, 2, 4), 5),
             (Protocol::Elasticon, 15, hops(4, 4, 5), 3),
             (Protocol::ElasticonFlowRemoved, 16, hops(4, 4, 5), 3),
-            (Protocol::Direct, 7, hops(2, 2, 2), 3),
+            (Protocol::Direct, 7, hops(2, 2, 2), 5),
+            (Protocol::ErcCheckpoint, 14, hops(1, 3, 2), 2),
             (Protocol::Naive, 4, hops(0, 2, 1), 0),
         ];
         for (protocol, messages, hops, window) in expected {

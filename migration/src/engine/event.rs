@@ -103,6 +103,8 @@ pub enum PeerMessage {
     Refuse(String),
     /// Backup to winner: the packet-ins that came before your marker, if there are any.
     Earlier,
+    /// Source to target: take over. It arrives with a checkpoint, by way of the switch.
+    Last,
 }
 
 /// A message from the switch that means something to a hand-over.
@@ -241,7 +243,12 @@ impl Action {
     /// Returns whether it has the switch confirm, or gives the right to answer up: at a source, only what is answered by
     /// then counts as before its cut.
     pub fn confirms(&self) -> bool {
-        matches!(self, Self::SendBarrier(Barrier::Drain) | Self::AskRole { role: Role::Slave, .. })
+        matches!(
+            self,
+            Self::SendBarrier(Barrier::Drain)
+                | Self::AskRole { role: Role::Slave, .. }
+                | Self::Tell { message: PeerMessage::Last, .. }
+        )
     }
 
     /// Returns how a report names it, if it does, and whom it concerns.
@@ -281,7 +288,7 @@ impl PeerMessage {
             Self::Ready { .. } => Message::Ready,
             Self::LocalState => Message::LocalState,
             Self::Taken => Message::Taken,
-            Self::End => Message::EndMigration,
+            Self::End | Self::Last => Message::EndMigration,
             Self::Rest | Self::Nothing | Self::Earlier => Message::Rest,
             Self::Collect => Message::Collect,
             Self::Refuse(_) => Message::Refuse,

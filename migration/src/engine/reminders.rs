@@ -44,7 +44,7 @@ impl Engine {
 
     /// The target still waits: the source's last word to it was lost, or is still to come.
     pub(super) fn hear_reminder(&mut self, from: NodeId, actions: &mut Vec<Action>) {
-        if self.side != Side::Source || from != self.target {
+        if self.reminders.is_none() || self.side != Side::Source || from != self.target {
             return;
         }
         let awaits_taken = self.table.exchange.target_is_equal && !self.knows(Fact::Taken);

@@ -43,12 +43,23 @@ impl Engine {
             Step::TellReady => tell(source, PeerMessage::Ready { score: 0 }),
             Step::TellState => tell(self.target, PeerMessage::LocalState),
             Step::TellTaken => tell(source, PeerMessage::Taken),
-            Step::TellEnd | Step::TellRest => {
+            Step::TellEnd | Step::TellRest | Step::TellLast => {
                 self.last_word = Some(step);
                 self.asked_by.remove(&self.target);
-                let rest = step == Step::TellRest;
-                tell(self.target, if rest { PeerMessage::Rest } else { PeerMessage::End })
+                let message = match step {
+                    Step::TellRest => PeerMessage::Rest,
+                    Step::TellLast => PeerMessage::Last,
+                    _ => PeerMessage::End,
+                };
+                tell(self.target, message)
             }
+            Step::ChooseSole if self.candidates.len() > 1 => return,
+            Step::ChooseSole => return self.choose_one(self.target, actions),
+            Step::CheckCopies if self.has_copies => {
+                self.learn(Fact::Copied, actions);
+                Action::SetTimer(Timer::Forward)
+            }
+            Step::CheckCopies => return self.learn(Fact::Uncopied, actions),
             Step::TellCollect => tell(self.target, PeerMessage::Collect),
             Step::AskEqual => ask(Role::Equal),
             Step::AskSlave => {

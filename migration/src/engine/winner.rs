@@ -60,9 +60,11 @@ impl Engine {
         }
     }
 
-    /// Returns whether this is a target whose marker has not come. A switch drops packet-ins for a congested connection.
+    /// Returns whether this is a target whose marker or last checkpoint has not come. A switch drops packet-ins for a congested connection.
     pub(crate) fn lacks_marker(&self) -> bool {
-        self.side == Side::Target && self.table.probe == Probe::Marker && !self.has_cut()
+        self.side == Side::Target
+            && (self.table.probe == Probe::Marker || self.knows(Fact::Copied))
+            && !self.has_cut()
     }
 
     /// Returns whether this target knows which packet-ins are its own.

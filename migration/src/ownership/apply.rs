@@ -606,6 +606,9 @@ impl Entry<'_> {
             return Err(Refusal::NotParty { id, node: winner });
         }
         migration.state = State::Done;
+        if migration.token == migration.reserved {
+            migration.protocol = migration.protocol.as_run(&report, winner);
+        }
         migration.report = Some(report.bounded());
         self.close(id);
         Ok(Done::Applied)

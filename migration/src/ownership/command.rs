@@ -700,7 +700,7 @@ pub enum Refusal {
     UploadLost,
     /// The protocol cannot move every switch without loss.
     #[error(
-        "{0} cannot be the protocol of drains and the balancer: take erc, erc-early or erc-precopy"
+        "{0} cannot be the protocol of drains and the balancer: take erc, erc-early, erc-precopy or erc-checkpoint"
     )]
     NotForDrains(Protocol),
     /// A write of an application's state exceeds a limit.

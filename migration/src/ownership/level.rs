@@ -50,7 +50,13 @@ impl fmt::Display for Level {
 impl Protocol {
     /// Returns the level from which on all nodes know it.
     pub fn level(self) -> Level {
-        if self.copies_early() { Level::THIRD } else { Level::FIRST }
+        if self.table().cuts_by_checkpoint() {
+            Level::SIXTH
+        } else if self.copies_early() {
+            Level::THIRD
+        } else {
+            Level::FIRST
+        }
     }
 }
 
@@ -87,6 +93,14 @@ impl Op {
             | Self::BeginGroup { .. }
             | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
+            Self::OpenFinishing(request) => request.protocol.level().max(Level::FOURTH),
+            Self::Set { changes, .. }
+                if changes.iter().any(
+                    |it| matches!(it, Setting::Protocol(it) if it.level() == Level::SIXTH),
+                ) =>
+            {
+                Level::SIXTH
+            }
             Self::Fenced(_) => Level::FIFTH,
             Self::InStep { .. } | Self::Removed { .. } => Level::FOURTH,
             Self::Set { changes, .. }
@@ -109,8 +123,7 @@ impl Op {
                 Level::FOURTH
             }
             Self::Name(_) | Self::Enrol { .. } | Self::Spares(..) => Level::FOURTH,
-            Self::OpenFinishing(_)
-            | Self::FinishWithBacklog { .. }
+            Self::FinishWithBacklog { .. }
             | Self::GiveBack { .. }
             | Self::Suspect(_)
             | Self::AssignAll(_) => Level::FOURTH,

@@ -34,7 +34,8 @@ pub enum Setting {
 
 impl ClusterSettings {
     /// The protocols that lose nothing, and can move any switch from a master to a standby.
-    pub const PROTOCOLS: [Protocol; 3] = [Protocol::Erc, Protocol::ErcEarly, Protocol::ErcPrecopy];
+    pub const PROTOCOLS: [Protocol; 4] =
+        [Protocol::Erc, Protocol::ErcEarly, Protocol::ErcPrecopy, Protocol::ErcCheckpoint];
 
     /// Returns the delivery that is set for a switch.
     pub fn delivery_of(&self, dpid: Dpid) -> Delivery {

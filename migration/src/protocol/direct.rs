@@ -1,4 +1,4 @@
-//! Direct: the final `MASTER` request is itself the cut. 7 messages, 6 hops, a window of 3.
+//! Direct: the final `MASTER` request is itself the cut. 7 messages, 6 hops, a window of 5.
 //!
 //! ```text
 //!       S                      W                      T

@@ -1,6 +1,8 @@
 //! The protocols by name.
 
 use super::{Fact, Step};
+use crate::report::{Message, Report, What};
+use balance::NodeId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -36,14 +38,17 @@ pub enum Protocol {
     Naive,
     /// ERC that commits and copies the state before the cut. From the third level of the cluster on.
     ErcPrecopy,
+    /// ERC that commits first, and hands over by a last checkpoint. From the sixth level of the cluster on.
+    ErcCheckpoint,
 }
 
 impl Protocol {
     /// Every protocol, in the order in which help texts list them.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Erc,
         Self::ErcEarly,
         Self::ErcPrecopy,
+        Self::ErcCheckpoint,
         Self::ErcM2eS2m,
         Self::ErcE2sS2e,
         Self::ErcM2sE2m,
@@ -60,6 +65,7 @@ impl Protocol {
             Self::Erc => "erc",
             Self::ErcEarly => "erc-early",
             Self::ErcPrecopy => "erc-precopy",
+            Self::ErcCheckpoint => "erc-checkpoint",
             Self::ErcM2eS2m => "erc-m2e-s2m",
             Self::ErcE2sS2e => "erc-e2s-s2e",
             Self::ErcM2sE2m => "erc-m2s-e2m",
@@ -74,6 +80,14 @@ impl Protocol {
     /// Returns whether the source goes on answering after it has sent the state, so that changes follow.
     pub fn copies_early(self) -> bool {
         self.table().source.iter().any(|rule| rule.steps.contains(&Step::Learn(Fact::Copying)))
+    }
+
+    /// Returns the protocol by which `winner` has got the switch, if this one was asked for.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_run(self, report: &Report, winner: NodeId) -> Self {
+        let has_marked = report.at(winner, What::Sent(Message::MarkerOut)).is_some();
+        if self.table().cuts_by_checkpoint() && has_marked { Self::ErcPrecopy } else { self }
     }
 
     /// Returns whether every packet-in is answered exactly once when nothing fails.

@@ -27,35 +27,45 @@ use crate::gate::Order;
 pub(super) const TABLE: Table = Table {
     source: &[
         Rule { needs: &[Fact::Opened], steps: &[Step::TellStart] },
-        Rule {
-            needs: &[Fact::Chosen],
-            steps: &[Step::Learn(Fact::Copying), Step::Commit, Step::TellState],
-        },
-        // A slave would not hear the marker that follows a commit.
-        Rule { needs: &[Fact::Demoted], steps: &[Step::Learn(Fact::Withdrawn)] },
-        // If the commit may be made already, the source's stream ends here instead.
-        Rule { needs: &[Fact::Chosen, Fact::Demoted], steps: &[Step::Learn(Fact::Marked)] },
-        Rule {
-            needs: &[Fact::Marked],
-            steps: &[Step::Gate(Order::Shadow), Step::SendBarrier(Barrier::Drain)],
-        },
-        Rule { needs: &[Fact::Chosen, Fact::Drained], steps: &[Step::TellEnd] },
-        Rule { needs: &[Fact::Done], steps: &[Step::Gate(Order::Drop)] },
+        OFFER,
+        WITHDRAW,
+        DEMOTED,
+        DRAIN,
+        END,
+        LEAVE,
     ],
     target: &[
-        Rule { needs: &[Fact::Started], steps: &[Step::SendBarrier(Barrier::Fence)] },
-        Rule { needs: &[Fact::Fenced], steps: &[Step::TellReady] },
-        Rule {
-            needs: &[Fact::Committed, Fact::Handed],
-            steps: &[Step::Gate(Order::Buffer), Step::AskEqual, Step::SendMarker],
-        },
+        PROBE,
+        READY,
+        Rule { needs: &[Fact::Committed, Fact::Handed], steps: MARK },
         CUT,
-        Rule {
-            needs: &[Fact::Marked, Fact::Ended],
-            steps: &[Step::Gate(Order::Release), Step::AskMaster],
-        },
+        Rule { needs: &[Fact::Marked, Fact::Ended], steps: TAKE_OVER },
         Rule { needs: &[Fact::Granted], steps: &[Step::Finish] },
     ],
     probe: Probe::Ready,
     ..PUBLISHED
 };
+
+pub(super) const OFFER: Rule = Rule {
+    needs: &[Fact::Chosen],
+    steps: &[Step::Learn(Fact::Copying), Step::Commit, Step::TellState],
+};
+/// A slave would not hear the marker that follows a commit.
+pub(super) const WITHDRAW: Rule =
+    Rule { needs: &[Fact::Demoted], steps: &[Step::Learn(Fact::Withdrawn)] };
+/// If the commit may be made already, the source's stream ends here instead.
+pub(super) const DEMOTED: Rule =
+    Rule { needs: &[Fact::Chosen, Fact::Demoted], steps: &[Step::Learn(Fact::Marked)] };
+pub(super) const DRAIN: Rule = Rule {
+    needs: &[Fact::Marked],
+    steps: &[Step::Gate(Order::Shadow), Step::SendBarrier(Barrier::Drain)],
+};
+pub(super) const END: Rule =
+    Rule { needs: &[Fact::Chosen, Fact::Drained], steps: &[Step::TellEnd] };
+pub(super) const LEAVE: Rule = Rule { needs: &[Fact::Done], steps: &[Step::Gate(Order::Drop)] };
+
+pub(super) const PROBE: Rule =
+    Rule { needs: &[Fact::Started], steps: &[Step::SendBarrier(Barrier::Fence)] };
+pub(super) const READY: Rule = Rule { needs: &[Fact::Fenced], steps: &[Step::TellReady] };
+pub(super) const MARK: &[Step] = &[Step::Gate(Order::Buffer), Step::AskEqual, Step::SendMarker];
+pub(super) const TAKE_OVER: &[Step] = &[Step::Gate(Order::Release), Step::AskMaster];

@@ -111,6 +111,12 @@ impl View {
         }
     }
 
+    /// Returns whether the running migration has spent three quarters of its time.
+    pub(super) fn nears_deadline(&self, out: &impl Io) -> bool {
+        let spent_ms = || out.leader_us().saturating_sub(self.running_since_us) / 1_000;
+        self.log.running.as_ref().is_some_and(|(_, it)| spent_ms() > it.deadline_ms / 4 * 3)
+    }
+
     /// Returns the other holders that are declared dead, and may only be cut off.
     pub(super) fn absent_holders(&self, out: &impl Io) -> Vec<NodeId> {
         let is_down =

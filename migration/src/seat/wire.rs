@@ -1,7 +1,7 @@
 //! What parties of a hand-over send each other.
 
 use super::{CopiesNote, Cut, GuestNote};
-use crate::delivery::Position;
+use crate::delivery::{Name, Position};
 use crate::engine::Terms;
 use crate::report::Mark;
 use crate::{MigrationId, NodeId};
@@ -110,6 +110,17 @@ pub enum Body {
     Marked,
     /// Source to winner: my messages reach you. It holds only padding. Only at the fifth level of the cluster.
     Heartbeat(Vec<u8>),
+    /// Source to winner: take over once the switch has sent you my last checkpoint. From the sixth level of the cluster on.
+    Last {
+        /// That checkpoint.
+        checkpoint: Name,
+        /// The winner answers its copies after this position.
+        after: Position,
+        /// How many of them had waited at the source.
+        left: u64,
+        /// What else the source hands over.
+        ending: Ending,
+    },
 }
 
 /// The last word of a source.

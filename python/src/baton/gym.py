@@ -14,11 +14,14 @@ import sys
 import tempfile
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import gymnasium
 import numpy as np
 from gymnasium import spaces
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 __all__ = ["Environment"]
 
@@ -33,6 +36,8 @@ def policy(cluster):
     view = {"time_s": cluster.time_s, "nodes": [it.id for it in cluster.nodes], "switches": switches}
     link.sendall(json.dumps(view).encode() + b"\\n")
     return json.loads(lines.readline() or "{}")
+
+policy.every_step = True
 """
 _MAX_PACKET_INS = 10_000_000
 
@@ -42,11 +47,22 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
 
     An observation has the `owners` of all switches, counted from 0, and their `loads` and `queues`.
     The action `switch * nodes + node` moves one switch, both counted from 0. It does nothing if that node is the owner,
-    or is down. The reward is minus the mean response time in seconds, with each switch weighted by its load.
+    or is down, or if the switch is still on its way. The reward is minus the mean response time in seconds, with each
+    switch weighted by its load. The `info` of a step has that time as `response_s`, the `node_loads`, and the number
+    of switches that have `moved`.
     """
 
-    def __init__(self, experiment: dict[str, Any], program: str = "baton") -> None:
-        """Takes the keys of an experiment's file. Raises `ValueError` if they are wrong, or have more than one case."""
+    def __init__(
+        self,
+        experiment: dict[str, Any],
+        program: str = "baton",
+        reward: Callable[[dict[str, Any], dict[str, Any]], float] = lambda _, info: -info["response_s"],
+    ) -> None:
+        """Takes the keys of an experiment's file. Raises `ValueError` if they are wrong, or have more than one case.
+
+        `reward` gets the observation and the `info` of each step.
+        """
+        self._reward = reward
         self._experiment, self._program, self._episode = experiment, program, ExitStack()
         self._link: socket.socket | None = None
         command = [program, "experiment", "run", "-", "--virtual-time", "--dry-run", "-o", "json"]
@@ -97,9 +113,14 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
         switch, node = divmod(int(action), self._nodes)
         move = {f"s{switch + 1}": node + 1} if node + 1 in self._view["nodes"] else {}
         self._link.sendall(json.dumps(move).encode() + b"\n")
-        before_s, goes_on = self._view["time_s"], self._advance()
-        reward = self._reward(before_s) if goes_on else self._last_reward(before_s)
-        return self._observation(), reward, False, not goes_on, self._info()
+        before_s, owners = self._view["time_s"], self._observation()["owners"]
+        goes_on, observation = self._advance(), self._observation()
+        info = self._info() | {
+            "response_s": self._response_s(before_s) if goes_on else self._last_response_s(before_s),
+            "node_loads": np.bincount(observation["owners"], observation["loads"], self._nodes),
+            "moved": int((observation["owners"] != owners).sum()),
+        }
+        return observation, float(self._reward(observation, info)), False, not goes_on, info
 
     def close(self) -> None:
         """Ends the run, and deletes its files."""
@@ -126,16 +147,16 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
         loads_and_queues = np.array([loads, queues], np.float32).clip(0, _MAX_PACKET_INS)
         return {"owners": np.array(owners) - 1, "loads": loads_and_queues[0], "queues": loads_and_queues[1]}
 
-    def _reward(self, before_s: float) -> float:
+    def _response_s(self, before_s: float) -> float:
         total = weights = 0.0
         for _, load, queue, response_ms in self._view["switches"]:
             if response_ms is not None or queue:
                 # A switch without any answer counts as having waited for the whole step.
                 total += load * (self._view["time_s"] - before_s if response_ms is None else response_ms / 1000)
                 weights += load
-        return -total / weights if weights else 0.0
+        return total / weights if weights else 0.0
 
-    def _last_reward(self, before_s: float) -> float:
+    def _last_response_s(self, before_s: float) -> float:
         """No call follows the last step, so this reads the results. A lost packet-in waits for the whole step."""
         with (self._folder / "results" / "timeline.csv").open() as file:
             periods = [(float(it["time_s"]) + float(it["period_s"]), it) for it in csv.DictReader(file)]
@@ -144,7 +165,7 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
             count = float(row["packet_ins_per_s"]) * float(row["period_s"])
             total += count * (float(row["response_mean_ms"]) / 1000 if row["response_mean_ms"] else step_s)
             packets += count
-        return -total / packets if packets else 0.0
+        return total / packets if packets else 0.0
 
     def _info(self) -> dict[str, Any]:
         return {"time_s": self._view["time_s"], "nodes": [it - 1 for it in self._view["nodes"]]}

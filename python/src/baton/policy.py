@@ -237,6 +237,9 @@ def _serve(name: str) -> None:
     arguments, before = _arguments(policy, first["parameters"]), [(0, 0)] * len(switches)
     print(json.dumps([key for key in first["parameters"] if key not in arguments]), file=answers)
     for view in map(json.loads, sys.stdin):
+        if view.get("is_busy") and not getattr(policy, "every_step", False):
+            print("{}", file=answers)
+            continue
         counts, sums_ms = dict.fromkeys(nodes, 0), dict.fromkeys(nodes, 0.0)
         for node in nodes.values():
             node.switches = []

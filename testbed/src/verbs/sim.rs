@@ -37,7 +37,7 @@ pub struct Options {
     /// What becomes of packet-ins in a crash: best-effort, at-least-once or exactly-once.
     #[arg(long, default_value_t)]
     pub delivery: Delivery,
-    /// Draws all protocols equally often. Otherwise `erc` has two fifths of the moves.
+    /// Draws the protocols that cut without copies equally often. Otherwise `erc` has a third of the moves, and `erc-checkpoint` a sixth.
     #[arg(long)]
     pub even_protocols: bool,
     /// Also cuts the power of machines, which may lose messages that they have sent.

@@ -50,6 +50,7 @@ async fn every_protocol_from_master_to_master_is_exact() {
         Protocol::Erc,
         Protocol::ErcEarly,
         Protocol::ErcPrecopy,
+        Protocol::ErcCheckpoint,
         Protocol::Elasticon,
         Protocol::Direct,
     ];

@@ -69,6 +69,9 @@ fn a_kill_a_lost_message_or_a_cancel_loses_nothing_under_any_protocol() {
     for (protocol, exact, _) in STATES {
         assert_good(&Scenario::new(protocol, 1, 1).with(1, &kinds), exact * 3 / 2);
     }
+    // This model has no copies, and its lost messages belong to older levels. `assert_pool` has the cut by checkpoint.
+    let kinds = [FaultKind::Killed, FaultKind::ProposalsLost, FaultKind::Cancelled];
+    assert_holds(&Scenario::new(Protocol::ErcCheckpoint, 1, 1).with(1, &kinds));
 }
 
 #[test]
@@ -435,7 +438,7 @@ fn a_pool_loses_nothing_in_a_crash() {
 #[ignore = "test-all: slow"]
 fn a_pool_loses_nothing_with_two_owners_in_a_row_or_around_a_move_to_another_node() {
     for delivery in [ExactlyOnce, AtLeastOnce] {
-        for protocol in [Protocol::Erc, Protocol::Direct] {
+        for protocol in [Protocol::Erc, Protocol::Direct, Protocol::ErcCheckpoint] {
             assert_pool(delivery, 1, Some(protocol), false);
         }
         assert_pool(delivery, 2, None, false);

@@ -107,19 +107,46 @@ fn a_busy_candidate_gives_a_silent_rival_a_tenth_of_its_wait_at_most() {
 }
 
 #[test]
-fn a_standby_beats_an_equally_near_node_that_must_get_in_step() {
-    let (standby, other) = pairs(5)[1];
-    let [alone, raced] =
-        alone_and_raced(5, [(standby, NEAR), (other, NEAR)], Protocol::Erc, Rule::First);
-    assert_eq!(raced, alone);
+fn the_nearest_of_four_wins_although_it_is_no_standby() {
+    for (nodes, protocol) in [5, 9].into_iter().flat_map(|nodes| {
+        [Protocol::Erc, Protocol::ErcCheckpoint, Protocol::ErcE2sS2e].map(|it| (nodes, it))
+    }) {
+        let [(first, second), .., (third, nearest)] = pairs(nodes)[..] else { unreachable!() };
+        let mut cluster =
+            cluster(nodes, &[first, second, third].map(|node| (node, Handicap(3, 0))));
+        let (_, record) =
+            cluster.race(&[first, second, third, nearest], protocol, Rule::First).unwrap();
+        assert_eq!((record.winner, record.protocol), (Some(nearest), protocol), "{nodes} nodes");
+    }
 }
 
 #[test]
-fn a_frozen_standby_does_not_end_the_race_of_a_node_that_needs_seconds_to_get_in_step() {
+fn a_move_by_checkpoint_has_a_window_of_two_hops_and_ends_before_one_by_erc() {
+    let (standby, other) = pairs(5)[1];
+    for target in [standby, other] {
+        let [(erc, _), (took, record)] = [Protocol::Erc, Protocol::ErcCheckpoint]
+            .map(|it| cluster(5, &[]).race(&[target], it, Rule::First).unwrap());
+        assert_eq!(record.phases().unwrap().window_us, 2_000 * NEAR.0);
+        assert!(took < erc, "{took:?} against {erc:?}");
+    }
+}
+
+#[test]
+fn a_switch_without_copies_moves_by_pre_copy_and_its_record_says_so() {
+    let switch = Switch::new(Dpid(1), 2).with_versions(&[Version::V1_0]).with_extensions();
+    let mut cluster = Scripted::new(switch, Version::V1_0);
+    cluster.connect();
+    let target = cluster.standbys()[0];
+    let (_, record) = cluster.race(&[target], Protocol::ErcCheckpoint, Rule::First).unwrap();
+    assert_eq!((record.state, record.protocol), (State::Done, Protocol::ErcPrecopy));
+}
+
+#[test]
+fn a_frozen_standby_does_not_end_the_race_of_a_very_distant_node() {
     let (standby, other) = pairs(5)[1];
     let both = [(other, Handicap(450, 0)), (standby, FROZEN)];
     let [alone, raced] = alone_and_raced(5, both, Protocol::Erc, Rule::First);
-    assert_eq!(raced, alone);
+    assert!(raced < alone, "{raced:?} against {alone:?}");
 }
 
 #[test]
@@ -145,5 +172,5 @@ fn an_overloaded_standby_also_loses_where_all_nodes_are_far_apart() {
     let (standby, other) = pairs(5)[1];
     let both = [(other, Handicap(40, 0)), (standby, Handicap(40, OVERLOADED.1))];
     let [alone, raced] = alone_and_raced(5, both, Protocol::Erc, Rule::First);
-    assert_eq!(raced, alone);
+    assert!(raced < alone, "{raced:?} against {alone:?}");
 }

@@ -220,7 +220,10 @@ impl Quantity {
 
     fn sorted(&self, summary: &CaseSummary, results: &[Results]) -> Vec<u64> {
         let own = results.iter().filter(|it| it.run.case == summary.case);
-        sorted(own.flat_map(|it| &it.migrations).filter_map(self.of_migration))
+        sorted(
+            own.flat_map(|it| super::results::studied(&it.migrations))
+                .filter_map(self.of_migration),
+        )
     }
 
     fn tail(&self, cases: &[&CaseSummary], results: &[Results]) -> Spec {

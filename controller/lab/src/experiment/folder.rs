@@ -231,10 +231,9 @@ async fn simulate(
             (1..).map(|step| setting.policy_every * step).take_while(|it| *it < setting.duration)
         {
             simulation.run_until(now);
-            if let Some(function) = &mut function
-                && let Some(view) = simulation.view()
-            {
-                simulation.obey(function.decide(&view).await?);
+            if let Some(function) = &mut function {
+                let answer = function.decide(&simulation.view()).await?;
+                simulation.obey(answer);
             }
             progress(now);
             tokio::task::yield_now().await;

@@ -25,6 +25,8 @@ pub(super) struct Function {
 #[derive(Debug, Serialize)]
 pub(super) struct View {
     pub(super) time_s: f64,
+    /// Whether moves still run, or the cluster has no leader. Only a function that wants every step is called then.
+    pub(super) is_busy: bool,
     /// The nodes that take switches.
     pub(super) nodes: Vec<u64>,
     /// The owner, the load and the queue of each switch.

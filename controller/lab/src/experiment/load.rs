@@ -22,6 +22,7 @@ pub(super) struct Entry {
     factor: Option<f64>,
     every: Option<Time>,
     file: Option<Word>,
+    speed: Option<f64>,
 }
 
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq)]
@@ -87,6 +88,8 @@ pub(super) struct Arrivals {
 /// A run keeps each of its packet-ins in memory.
 const MAX_PACKET_INS: f64 = 10e6;
 pub(super) const MAX_RATE: f64 = 1e6;
+/// How much faster a trace may be played: up to years in a second.
+const SPEEDS: std::ops::RangeInclusive<f64> = 0.001..=1e8;
 const SHORTEST_STAY: Duration = Duration::from_millis(100);
 /// A day has a rate for each quarter of an hour.
 const STEPS_OF_A_DAY: u32 = 96;
@@ -101,10 +104,11 @@ impl Entry {
         duration: Duration,
         home: &Path,
     ) -> Result<Load, String> {
-        let Self { kind: Keyword(kind), rate, exponent, share, factor, every, file } = self;
+        let Self { kind: Keyword(kind), rate, exponent, share, factor, every, file, speed } = self;
         let has_periods = matches!(kind, Kind::HotSpot | Kind::Bursts);
         for (key, is_misplaced, kinds) in [
             ("exponent", exponent.is_some() && kind != Kind::Zipf, "the kind zipf"),
+            ("speed", speed.is_some() && kind != Kind::Trace, "the kind trace"),
             ("share", share.is_some() && !has_periods, "the kinds hot-spot and bursts"),
             ("every", every.is_some() && !has_periods, "the kinds hot-spot and bursts"),
             (
@@ -159,6 +163,12 @@ impl Entry {
                     file.ok_or("load.file is missing: the kind trace needs a CSV file")?;
                 let changes = read(&name, home).and_then(|text| trace::read(&text, topology));
                 let mut changes = changes.map_err(|why| format!("load.file {name:?}: {why}"))?;
+                let speed = speed.unwrap_or(1.0);
+                within("load.speed", speed, SPEEDS)?;
+                for change in &mut changes {
+                    change.at = Duration::try_from_secs_f64(change.at.as_secs_f64() / speed)
+                        .unwrap_or(Duration::MAX);
+                }
                 let mean = Rates::of(&changes, topology, duration).mean_per_s;
                 let scale = wanted.filter(|_| mean > 0.0).map_or(1.0, |rate| rate / mean);
                 changes.iter_mut().for_each(|it| it.rate *= scale);
@@ -204,7 +214,9 @@ impl Load {
     pub(super) fn guess(&self, duration: Duration) -> Option<String> {
         let Self::Trace(changes) = self else { return None };
         let last = changes.last().filter(|it| it.at > duration)?.at;
-        Some(format!("the trace has rates up to {last:?}, and the run ends after {duration:?}"))
+        Some(format!(
+            "the trace has rates up to {last:?}, and the run ends after {duration:?}; load.speed plays it faster"
+        ))
     }
 
     fn changes(&self, topology: &Topology, duration: Duration, chance: &mut Seeded) -> Vec<Change> {

@@ -43,6 +43,8 @@ pub(super) struct Observed {
     pub(super) lag: Duration,
     /// The longest that a thread of a node has waited for a processor, in all.
     pub(super) starved: Duration,
+    /// The processor time of each node that runs at the end of a live run.
+    pub(super) processor: BTreeMap<u64, Duration>,
 }
 
 impl Observed {

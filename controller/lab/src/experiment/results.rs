@@ -4,6 +4,8 @@ use super::faults::Change;
 use super::observed::{Ending, Observed};
 use super::verdict::{self, Doubt};
 use super::{Run, Setting};
+use crate::harness::Ledger;
+use crate::preparation;
 use crate::stats::{interpolated, mean, rounded};
 use crate::topology::Network;
 use crate::virtual_time::{self, Medium};
@@ -12,6 +14,7 @@ use migration::NodeId;
 use migration::report::Mark;
 use serde::Serialize;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 /// The results of one run.
@@ -64,6 +67,10 @@ pub(super) struct RunRow {
     pub(super) total_p99_ms: Option<f64>,
     pub(super) settled_p50_ms: Option<f64>,
     pub(super) messages_each: Option<f64>,
+    pub(super) delay_p50_ms: Option<f64>,
+    pub(super) load_variance: Option<f64>,
+    pub(super) cpu_cores: Option<f64>,
+    pub(super) cpu_max_cores: Option<f64>,
 }
 
 /// A row of `migrations.csv`.
@@ -95,6 +102,7 @@ pub(super) struct MigrationRow {
     prepare_us: Option<u64>,
     transit_us: Option<u64>,
     settled_us: Option<u64>,
+    delay_us: Option<u64>,
 }
 
 /// A row of `timeline.csv`: the packet-ins that were raised in a period, and that one node has answered, or none.
@@ -147,6 +155,8 @@ struct Period {
 
 /// Periods of a timeline, at most.
 const PERIODS: u64 = 120;
+/// The packet-ins on each side of a migration, of which the quickest shows the usual response time there.
+const NEIGHBOURS: u64 = 8;
 const SHORTEST_PERIOD_US: u64 = 250_000;
 /// In an interrupted run, a packet-in of this last time may still have got its answer, and does not count.
 const UNDECIDED: Duration = Duration::from_secs(2);
@@ -163,7 +173,10 @@ impl Results {
         let migrations = Vec::from_iter(
             migrations.map(|it| MigrationRow::of(it, &setting.network, run, observed)),
         );
-        let times = |of: fn(&MigrationRow) -> Option<u64>| sorted(migrations.iter().filter_map(of));
+        let times =
+            |of: fn(&MigrationRow) -> Option<u64>| sorted(studied(&migrations).filter_map(of));
+        let variances = Vec::from_iter(by_period(&timeline).filter_map(load_variance));
+        let cores = || observed.processor.values().map(|it| it.div_duration_f64(observed.length));
         let (lost, done) = (
             timeline.iter().map(|it| it.lost).sum(),
             migrations.iter().filter(|it| it.outcome == "done").count(),
@@ -198,16 +211,22 @@ impl Results {
             imbalance: (!imbalances.is_empty()).then(|| rounded(mean(imbalances))),
             nodes: rounded(mean(by_period(&timeline).map(running))),
             cost_messages: migrations.iter().map(|it| it.messages).sum(),
-            cost_pause_ms: times(|it| it.pause_us).iter().sum::<u64>() as f64 / 1e3,
+            cost_pause_ms: migrations.iter().filter_map(|it| it.pause_us).sum::<u64>() as f64 / 1e3,
             response_p95_ms: quantile_ms(&responses, 0.95),
             pause_p95_ms: quantile_ms(&times(|it| it.pause_us), 0.95),
             total_mean_ms: mean_ms(&times(|it| it.total_us)),
             total_p99_ms: quantile_ms(&times(|it| it.total_us), 0.99),
             settled_p50_ms: quantile_ms(&times(|it| it.settled_us), 0.5),
             messages_each: Some(rounded(mean(
-                migrations.iter().filter(|it| it.total_us.is_some()).map(|it| it.messages as f64),
+                studied(&migrations)
+                    .filter(|it| it.total_us.is_some())
+                    .map(|it| it.messages as f64),
             )))
             .filter(|it| *it > 0.0),
+            delay_p50_ms: quantile_ms(&times(|it| it.delay_us), 0.5),
+            load_variance: (!variances.is_empty()).then(|| rounded(mean(variances))),
+            cpu_cores: cores().reduce(|sum, it| sum + it).map(rounded),
+            cpu_max_cores: cores().reduce(f64::max).map(rounded),
             swept: run.case.swept.iter().cloned().collect(),
             ..RunRow::default()
         };
@@ -319,6 +338,38 @@ pub(super) fn imbalance(rows: &[PeriodRow], network: &Network) -> Option<f64> {
     Some(loads.clone().fold(0.0, f64::max) / mean(loads)).filter(|it| it.is_finite())
 }
 
+/// Returns the variance of the running nodes' packet-ins a second.
+fn load_variance(rows: &[PeriodRow]) -> Option<f64> {
+    let loads = rows.iter().filter(|it| it.running).map(|it| it.packet_ins_per_s);
+    let middle = mean(loads.clone());
+    (running(rows) > 0.0).then(|| mean(loads.map(|load| (load - middle).powi(2))))
+}
+
+/// Returns the migrations whose times count. The others have only given the nodes the roles that the case's protocol needs.
+pub(super) fn studied(migrations: &[MigrationRow]) -> impl Iterator<Item = &MigrationRow> {
+    migrations.iter().filter(|it| it.reason != preparation::REASON)
+}
+
+/// Returns by how much the slowest answer to a packet-in of this time exceeds those just before and after it.
+fn added_delay_us(
+    (ledger, offset): &(Ledger, Duration),
+    from: Duration,
+    length_us: u64,
+) -> Option<u64> {
+    let (history, from_us) = (ledger.history(), (*offset + from).as_micros() as u64);
+    let responses = |numbers: Range<u64>| {
+        sorted(
+            numbers
+                .filter_map(|it| history.get(it))
+                .filter_map(|it| Some(it.first?.at.saturating_sub(it.raised_at))),
+        )
+    };
+    let (first, end) = (history.first_after(from_us), history.first_after(from_us + length_us));
+    let usual = [first.saturating_sub(NEIGHBOURS)..first, end..end + NEIGHBOURS]
+        .map(|it| responses(it).first().copied());
+    Some(responses(first..end).last()?.saturating_sub(usual.into_iter().max()??))
+}
+
 /// Sorts the packet-ins by the start of their period, and by the node that answered.
 fn periods(
     observed: &Observed,
@@ -387,6 +438,8 @@ impl MigrationRow {
             predicted_us: phases
                 .and_then(|_| Hops { network, switch: dpid - 1, leader }.predict(migration)),
             settled_us: observed.settled_us.get(&migration.id).copied(),
+            delay_us: phases
+                .and_then(|it| added_delay_us(observed.ledgers.get(dpid - 1)?, at, it.total_us)),
             held_packet_ins: migration.buffered,
             messages: migration.messages.values().sum(),
             reason: migration.reason.clone(),

@@ -1,6 +1,6 @@
 //! All runs of a case together. The samples of one run depend on each other, so every interval counts runs.
 
-use super::results::{MigrationRow, Results, RunRow, mean_ms, quantile_ms, sorted};
+use super::results::{MigrationRow, Results, RunRow, mean_ms, quantile_ms, sorted, studied};
 use super::{Case, verdict};
 use crate::stats::{half_width, interpolated, mean, rounded};
 use serde::Serialize;
@@ -27,6 +27,9 @@ pub struct CaseSummary {
     pub mean: BTreeMap<&'static str, Option<f64>>,
     pub ci95: BTreeMap<&'static str, Option<f64>>,
     pub swept: BTreeMap<String, String>,
+    /// The same means and intervals for further columns, by their full names.
+    #[serde(flatten)]
+    pub more: BTreeMap<String, Option<f64>>,
 }
 
 /// The distribution of a time; empty without samples.
@@ -68,20 +71,31 @@ pub(super) const MEASURES: [Measure; 14] = [
     Measure { column: "messages_each", title: "Messages of a migration", of: |it| it.messages_each },
 ];
 
+/// Those whose columns follow all others.
+#[rustfmt::skip]
+const MORE: [Measure; 4] = [
+    Measure { column: "delay_p50_ms", title: "Delay at the switch, ms", of: |it| it.delay_p50_ms },
+    Measure { column: "load_variance", title: "Variance of load", of: |it| it.load_variance },
+    Measure { column: "cpu_cores", title: "Processor cores", of: |it| it.cpu_cores },
+    Measure { column: "cpu_max_cores", title: "Cores of the busiest node", of: |it| it.cpu_max_cores },
+];
+
 impl CaseSummary {
     pub(super) fn of(case: &Case, all: &[Results]) -> Self {
         let own = Vec::from_iter(all.iter().filter(|it| it.run.case == case.name));
         let runs = || own.iter().map(|it| &it.run);
         let tails_ns =
             sorted(runs().filter_map(|it| Some((it.response_p99_ms? * 1e6).round() as u64)));
-        let each = |figure: fn(&[f64]) -> Option<f64>| {
-            MEASURES
-                .iter()
-                .map(|it| {
-                    (it.column, figure(&Vec::from_iter(runs().filter_map(it.of))).map(rounded))
-                })
-                .collect()
+        let each = |measures: &[Measure], figure: fn(&[f64]) -> Option<f64>| {
+            BTreeMap::from_iter(measures.iter().map(|it| {
+                (it.column, figure(&Vec::from_iter(runs().filter_map(it.of))).map(rounded))
+            }))
         };
+        let average = |values: &[f64]| (!values.is_empty()).then(|| mean(values.iter().copied()));
+        let more = [("mean", each(&MORE, average)), ("ci95", each(&MORE, half_width))];
+        let more = more.iter().flat_map(|(name, all)| {
+            all.iter().map(move |(column, value)| (format!("{name}_{column}"), *value))
+        });
         Self {
             case: case.name.clone(),
             runs: own.len(),
@@ -96,8 +110,9 @@ impl CaseSummary {
             lost: runs().map(|it| it.lost).sum(),
             repeated: runs().map(|it| it.repeated).sum(),
             verdict: verdict::words(own.iter().flat_map(|it| &it.doubts)),
-            mean: each(|values| (!values.is_empty()).then(|| mean(values.iter().copied()))),
-            ci95: each(half_width),
+            mean: each(&MEASURES, average),
+            ci95: each(&MEASURES, half_width),
+            more: more.collect(),
             swept: case.swept.iter().cloned().collect(),
         }
     }
@@ -106,7 +121,7 @@ impl CaseSummary {
 impl Times {
     fn of(runs: &[&Results], of: fn(&MigrationRow) -> Option<u64>) -> Self {
         let each =
-            Vec::from_iter(runs.iter().map(|run| sorted(run.migrations.iter().filter_map(of))));
+            Vec::from_iter(runs.iter().map(|run| sorted(studied(&run.migrations).filter_map(of))));
         let all = sorted(each.iter().flatten().copied());
         let medians = Vec::from_iter(each.iter().filter_map(|it| quantile_ms(it, 0.5)));
         let end = |side: f64| {

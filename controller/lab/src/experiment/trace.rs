@@ -14,6 +14,8 @@ use crate::topology::Topology;
 use crate::units::time;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use time::OffsetDateTime;
+use time::format_description::well_known::Iso8601;
 
 /// The rows of a file from its header on, each with its line.
 struct Sheet {
@@ -61,7 +63,11 @@ impl Sheet {
         let mut rows = reader.from_reader(text.as_bytes()).into_records().flatten();
         let (time_at, header) = rows.find_map(|row| {
             let is_wide = row.iter().filter(|it| !it.is_empty()).count() > 1;
-            Some((column(&row, "time").filter(|_| is_wide)?, row))
+            let named = column(&row, "time").or(column(&row, "date")).filter(|_| is_wide);
+            // pandas gives its index no name.
+            let is_indexed =
+                row.len() > 1 && row[0].is_empty() && row.iter().skip(1).all(|it| !it.is_empty());
+            Some((named.or(is_indexed.then_some(0))?, row))
         })?;
         let rows = Vec::from_iter(rows.filter(|row| !row.as_slice().is_empty() && *row != header));
         let shown = rows.iter().flatten().find_map(|cell| {
@@ -91,7 +97,9 @@ impl Sheet {
                     .iter()
                     .zip(row)
                     .enumerate()
-                    .filter(|(at, _)| *at != self.time_at)
+                    .filter(|(at, (name, _))| {
+                        *at != self.time_at && !(*at < self.time_at && is_index(name))
+                    })
                     .map(|it| it.1)
                     .collect(),
                 1.0,
@@ -111,9 +119,9 @@ impl Sheet {
             Some(number) => {
                 Duration::try_from_secs_f64(number * unit_s(&self.header[self.time_at])?).ok()
             }
-            None => moment(text),
+            None => moment(text).or_else(|| date(text)),
         };
-        time.ok_or_else(|| format!("{text:?} is no time, like 2.5 or 0:01:30"))
+        time.ok_or_else(|| format!("{text:?} is no time, like 2.5, 0:01:30 or 2026-05-01 12:00"))
     }
 
     fn number(&self, text: &str) -> Result<Option<f64>, String> {
@@ -129,6 +137,18 @@ impl Sheet {
 
 fn column(header: &csv::StringRecord, name: &str) -> Option<usize> {
     header.iter().position(|it| normal(it).starts_with(name))
+}
+
+/// Returns whether pandas gives this name to a column that numbers the rows.
+fn is_index(name: &str) -> bool {
+    ["", "index"].contains(&name) || name.starts_with("Unnamed:")
+}
+
+/// Reads a date of ISO 8601 as the time since 1970. Its time of day and its zone may be left out.
+fn date(text: &str) -> Option<Duration> {
+    let text = text.replacen(' ', "T", 1).replace('/', "-").to_uppercase();
+    let read = |end| OffsetDateTime::parse(&format!("{text}{end}"), &Iso8601::PARSING).ok();
+    (["", "Z", "T00:00Z"].into_iter().find_map(read)? - OffsetDateTime::UNIX_EPOCH).try_into().ok()
 }
 
 /// Returns the seconds of the unit in a column's name, like `time (ms)` or `rate per minute`.
@@ -190,6 +210,9 @@ mod tests {
             "time\ts1\ts4\n12:00:00\t100\n12:00:02.5\t\t1 200,5\n",
             "Load of May\ntime (ms);switch;rate per minute\n0;s1;6.000\n2.500;s4;72.030,0\n",
             "time_s, s1, s4\n0s, 1E2\n2500ms, , 1200.5",
+            ",time,s1,s4\n0,2026-04-30 23:59:59,100,\n1,2026-05-01 00:00:01.500,,1200.5",
+            ",s1,s4\n2026-05-01 12:00:00+02:00,100,\n2026-05-01T10:00:02.5Z,,1200.5",
+            "Unnamed: 0,Date,switch,rate\n0,2026/05/01,s1,100\n1,2026/05/01 00:00:02.5,s4,1200.5",
         ] {
             assert_eq!(rows(text), Ok(vec![(0, 0, 100.0), (2_500, 3, 1_200.5)]), "{text}");
         }

@@ -62,10 +62,12 @@ impl Process {
         })
     }
 
-    /// Returns how long each of its threads has waited for a processor. Only Linux tells.
-    pub(crate) fn waits(self) -> impl Iterator<Item = (PathBuf, Duration)> {
+    /// Returns how long each of its threads has run, and has waited for a processor. Only Linux tells.
+    pub(crate) fn thread_times(self) -> impl Iterator<Item = (PathBuf, [Duration; 2])> {
         files_in(&format!("/proc/{}/task", self.id()), "schedstat").filter_map(|(thread, text)| {
-            Some((thread, Duration::from_nanos(text.split(' ').nth(1)?.parse().ok()?)))
+            let mut times =
+                text.split(' ').map_while(|it| it.parse().ok()).map(Duration::from_nanos);
+            Some((thread, [times.next()?, times.next()?]))
         })
     }
 

@@ -20,6 +20,13 @@ pub(super) fn input(input: Input) -> proto::Input {
             };
             (dpid, 0, 0, Kind::Load(load))
         }
+        Input::Update { dpid, number, version, changes, ports } => {
+            let change =
+                |Change { key, value }| proto::Change { key, value: value.map(Bytes::from_owner) };
+            let (changes, ports) =
+                (changes.into_iter().map(change).collect(), ports.into_iter().map(port).collect());
+            (dpid, number, 0, Kind::Update(proto::Update { changes, version, ports }))
+        }
         Input::Lost(dpid) => (dpid, 0, 0, Kind::Lost(Empty {})),
         Input::Shared(all) => (Dpid(0), 0, 0, Kind::Shared(shared(&all))),
         Input::Rewind(items) => {

@@ -57,6 +57,7 @@ impl Applications for Service {
             guards,
             durable,
             has_cluster_copy,
+            takes_updates,
         }) = first.and_then(|it| it.hello)
         else {
             return Err(Status::invalid_argument("the first message must have a hello"));
@@ -65,6 +66,7 @@ impl Applications for Service {
         let mut options = Options::default();
         (options.guards, options.durable, options.has_cluster_copy) =
             (guards, durable, has_cluster_copy);
+        options.takes_updates = takes_updates;
         let (attachment, mut batches) = registry.attach_with(
             &name,
             Manifest { version, oldest, wants_ticks, wants_network },

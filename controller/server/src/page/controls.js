@@ -87,6 +87,7 @@ function planOf(moves) {
 const RACE = "race";
 /** The default is first. A test in page.rs compares these with the program's. */
 const PROTOCOLS = [
-  "erc", "erc-early", "erc-precopy", "erc-m2e-s2m", "erc-m2s-e2m", "erc-m2e-e2m", "erc-e2s-s2e", "elasticon", "direct",
+  "erc", "erc-early", "erc-precopy", "erc-checkpoint", "erc-m2e-s2m", "erc-m2s-e2m", "erc-m2e-e2m", "erc-e2s-s2e",
+  "elasticon", "direct",
   "elasticon-flow-removed", "naive",
 ];

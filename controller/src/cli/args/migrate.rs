@@ -55,7 +55,7 @@ pub(in crate::cli) struct MigrateOptions {
     pub(in crate::cli) to: Option<Node>,
     /// Candidate nodes, up to 8; one of them receives the switch
     ///
-    /// The owner invites the standbys at once, and other candidates when they are in sync. It chooses the winner by `--rule`. The others withdraw. A busy candidate delays
+    /// The owner invites all candidates at once, and chooses the winner by `--rule`. The others withdraw. A busy candidate delays
     /// its answer, so that an idle one wins. The list may name the owner, which is left out.
     #[arg(long, value_name = "NODE,…", value_delimiter = ',', value_parser = node)]
     #[arg(conflicts_with = "auto")]

@@ -189,7 +189,7 @@ fn a_target_whose_source_is_declared_dead_after_the_commit_waits_no_longer() {
 fn the_naive_target_just_takes_over() {
     let mut target = target_of(Protocol::Naive, &[]);
     assert_eq!(chart(&mut target, &[START]), [ask(Role::Master, RESERVED)]);
-    let released = [gate(Order::ReleaseAll), Propose(Proposal::Finish)];
+    let released = [gate(Order::Release), Propose(Proposal::Finish)];
     assert_eq!(chart(&mut target, &[GRANTED]), released);
 }
 
@@ -295,7 +295,11 @@ fn with_pre_copy_a_reminder_before_the_cut_gets_the_state_again() {
 #[test]
 fn the_tables_say_which_protocol_copies_early_and_which_needs_role_status() {
     for protocol in Protocol::ALL {
-        assert_eq!(protocol.copies_early(), protocol == Protocol::ErcPrecopy, "{protocol}");
+        assert_eq!(
+            protocol.copies_early(),
+            matches!(protocol, Protocol::ErcPrecopy | Protocol::ErcCheckpoint),
+            "{protocol}"
+        );
         assert_eq!(
             protocol.table().needs_role_status(),
             protocol == Protocol::Direct,

@@ -7,7 +7,11 @@ fn who_is_to_be_equal_follows_from_the_protocol() {
     for protocol in Protocol::ALL.into_iter().filter(|p| !p.table().exchange.target_was_equal) {
         let mut replica = Replica::with_an_owner();
         let is_known = replica.0.check_open(W, &[T], protocol).is_ok();
-        assert_eq!(is_known, protocol != Protocol::ErcPrecopy, "at the first level");
+        assert_eq!(
+            is_known,
+            !matches!(protocol, Protocol::ErcPrecopy | Protocol::ErcCheckpoint),
+            "at the first level"
+        );
         replica.apply(Op::Raise(protocol.level())).unwrap();
         replica.move_by(protocol, T);
         let expected: &[NodeId] = match protocol {

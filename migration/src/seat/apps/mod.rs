@@ -9,6 +9,7 @@ mod conditions;
 mod desk;
 mod errands;
 mod guards;
+mod loading;
 mod replies;
 mod state;
 mod window;
@@ -31,7 +32,7 @@ use network::declared::cookie;
 use network::pipeline::Stage;
 use network::{PortEntry, TokenBucket, Vlans};
 use openflow::{Message, PacketIn, PortNo, Xid, key};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use window::Window;
 
@@ -42,6 +43,8 @@ pub(super) struct Apps {
     chain: Chain,
     replica: Replica,
     window: Window,
+    /// The applications that get their state in pieces, until their first event.
+    loading: BTreeMap<usize, loading::Loading>,
     desks: Vec<desk::Desk>,
     conditions: conditions::Conditions,
     errands: Vec<errands::Open>,
@@ -91,6 +94,7 @@ impl Apps {
             desks: names.iter().map(|name| desk::Desk::new(name)).collect(),
             conditions: Default::default(),
             errands: Vec::new(),
+            loading: BTreeMap::new(),
             wakes_at_ms: None,
             last_numbered: None,
             turns: 0,
@@ -117,6 +121,7 @@ impl Apps {
     pub(super) fn is_calm(&self) -> bool {
         self.rests_until.is_none()
             && self.chain.is_empty()
+            && !self.is_loading()
             && self.conditions.is_calm()
             && self.awaited.is_none()
             && !self.peers.is_searching()
@@ -158,11 +163,12 @@ impl Apps {
     }
 
     pub(super) fn awaited_reply(&self) -> Option<(usize, u64)> {
-        self.chain.awaited()
+        self.awaited_piece().or(self.chain.awaited())
     }
 
     pub(super) fn set_presence(&mut self, app: usize, presence: Presence) {
         if self.chain.set_presence(app, presence) {
+            self.loading.remove(&app);
             self.restart();
             self.desks[app].agenda.iter_mut().for_each(Agenda::repeat_work);
         }
@@ -170,6 +176,7 @@ impl Apps {
 
     pub(super) fn take_replies(&mut self, app: usize, mut replies: Vec<Reply>) {
         self.desks[app].agenda.iter_mut().for_each(|agenda| agenda.take_results(&mut replies));
+        self.confirm_piece(app, &replies);
         self.chain.take_replies(app, replies);
     }
 
@@ -250,7 +257,7 @@ impl Apps {
         route: impl Fn(&PacketIn) -> Route,
     ) {
         // What is asked now would rest on a state of the cluster that is about to change.
-        if self.conditions.is_pending() || self.rests_until.is_some() {
+        if self.conditions.is_pending() || self.rests_until.is_some() || self.is_loading() {
             return;
         }
         self.chain.greet();
@@ -290,9 +297,16 @@ impl Apps {
         }
         self.chain.ask(|Question { app, needs_state, number, event, unix_ms }| {
             if needs_state {
-                let state = self.replica.state(&self.names[app]).cloned().unwrap_or_default();
-                let ports = cx.view.ports.iter().map(port_of).collect();
-                cx.out.ask_app(app, Input::Load { dpid, state, ports });
+                let state = self.replica.state(&self.names[app]);
+                let (version, ports) =
+                    (state.map_or(0, |it| it.version), cx.view.ports.iter().map(port_of).collect());
+                let input = match self.loading.remove(&app) {
+                    Some(_) => {
+                        Input::Update { dpid, number: 0, version, changes: Vec::new(), ports }
+                    }
+                    None => Input::Load { dpid, state: state.cloned().unwrap_or_default(), ports },
+                };
+                cx.out.ask_app(app, input);
             }
             if let Some((then_ms, rewind)) = self.conditions.rewind(app, &self.names[app], event) {
                 *unix_ms = Some(then_ms);

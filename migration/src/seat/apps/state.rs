@@ -145,7 +145,9 @@ impl Apps {
             && !self.leads
             && !self.replica.awaits()
             && may_lead
-            && !self.is_outdated(cx)
+// The winner of a race may get the state after its cut, and then gives the switch up.
+&& (log.is_alone || !matches!(self.obstacle(), Some((_, Obstacle::Unreadable { .. }))))
+&& !self.is_outdated(cx)
             && !self.searches(cx)
         {
             let is_borrowed = self.peers.search.take().is_some_and(|it| it.is_found)
@@ -288,6 +290,7 @@ impl Apps {
         if std::mem::take(&mut self.leads) {
             self.restart();
             self.chain.clear();
+            self.loading.clear();
             self.hurried.clear();
             self.desks.iter_mut().for_each(|desk| desk.agenda = None);
             (self.conditions, self.rests_until) = Default::default();

@@ -2,7 +2,7 @@
 
 use super::Checkpoints;
 use crate::delivery::buffer::{Origin, Run};
-use crate::delivery::{Checkpoint, Name};
+use crate::delivery::{Checkpoint, Name, Position};
 use std::collections::VecDeque;
 
 impl Checkpoints {
@@ -28,6 +28,29 @@ impl Checkpoints {
     /// Stops keeping them; returns whether the unconfirmed ones count as unanswered again, because they `are_refused`.
     pub(crate) fn end_keeping(&mut self, are_refused: bool) -> bool {
         self.copies.end_keeping(are_refused)
+    }
+
+    pub(crate) fn own_position(&self) -> Option<Position> {
+        self.copies.own_position()
+    }
+
+    /// Returns the position of the last thing that the switch has sent.
+    pub(crate) fn head(&self) -> Position {
+        self.copies.head().map_or(Position::NONE, |stamp| stamp.position)
+    }
+
+    pub(crate) fn has_checkpoint(&self, name: Name) -> bool {
+        self.copies.has_checkpoint(name)
+    }
+
+    /// Returns the copies after a position of another node, unless the switch has sent the two nodes different packet-ins.
+    pub(crate) fn copies_after(&self, position: Position) -> Option<Vec<Run>> {
+        let last = self
+            .copies
+            .find(position)
+            .filter(|it| it.position == position && self.copies.is_in_step())?;
+        let later = self.copies.unanswered().filter(|(stamp, _)| stamp.number > last.number);
+        Some(later.map(|(_, copy)| copy.with_origin(Origin::Switch)).collect())
     }
 
     /// Makes the source's backlog at the front of `released` a part of this node's stream, so that its checkpoints can name those

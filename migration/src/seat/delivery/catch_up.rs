@@ -18,7 +18,7 @@ use crate::apps::replica::{Assembly, Piece};
 use crate::delivery::buffer::Run;
 use crate::delivery::{Excerpt, Name};
 use crate::gate::Mode;
-use crate::ownership::Op;
+use crate::ownership::{Level, Op};
 use crate::seat::cx::Cx;
 use crate::seat::requests::Request;
 use crate::seat::{Body, Io};
@@ -40,6 +40,8 @@ pub enum CopiesNote {
     Gather(Name),
     /// The answer: a piece of the offer for this checkpoint, or that there is none.
     Offer(Name, Option<Piece>),
+    /// From a source, to a candidate that may win before it has seen that the switch carries out bundles. From the sixth level on.
+    TakesBundles,
 }
 
 /// Whether a session follows the switch's packet-ins.
@@ -101,6 +103,14 @@ impl Checkpoints {
         opens
     }
 
+    /// Tells the candidates that are not in step what they cannot have seen.
+    pub(crate) fn brief_candidates(&self, cx: &mut Cx<'_, impl Io>) {
+        let log = &cx.view.log;
+        for &node in log.late.iter().filter(|_| self.bundles() && log.level >= Level::SIXTH) {
+            send_note(cx, node, CopiesNote::TakesBundles);
+        }
+    }
+
     /// Has the next step repeat its question or its report, which may have been lost.
     pub(super) fn repeat_catch_up(&mut self) {
         (self.catch_up.asked, self.catch_up.reported) = (BTreeMap::new(), None);
@@ -111,7 +121,7 @@ impl Checkpoints {
         if !self.has_feed() {
             return;
         }
-        let gets_copies = self.is_on() && !self.evidence.is_hopeless();
+        let gets_copies = self.expects_copies();
         let (log, progress) = (&cx.view.log, &mut self.catch_up);
         // The stamps of what a gate holds must keep their numbers.
         let fits = |excerpt: &mut Excerpt<_>| {
@@ -158,6 +168,7 @@ impl Checkpoints {
         let (is_in_step, is_ahead) = (self.is_in_step(), self.is_ahead());
         let progress = &mut self.catch_up;
         match note {
+            CopiesNote::TakesBundles => self.takes_bundles = true,
             CopiesNote::Gather(name) => self.handle_gather(cx, from, name),
             CopiesNote::Offer(name, piece) => return self.handle_offer(cx, from, name, piece),
             CopiesNote::Want(_) if !is_in_step || is_ahead || self.given.is_ahead() => {

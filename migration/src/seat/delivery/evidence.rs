@@ -70,6 +70,10 @@ impl Checkpoints {
         }
     }
 
+    pub(crate) fn expects_copies(&self) -> bool {
+        self.is_on() && !self.evidence.is_hopeless()
+    }
+
     pub(crate) fn is_in_step(&self) -> bool {
         self.certainty() == Certainty::Proven
     }

@@ -24,7 +24,7 @@ use crate::delivery::buffer::Run;
 use crate::delivery::{
     Checkpoint, Delivery, Gap, Limitation, Name, Position, Stamp, Stream, cursor,
 };
-use crate::gate::Limit;
+use crate::gate::{Limit, Mode};
 use crate::{MigrationId, NodeId, Token};
 use catch_up::{Askers, CatchUp, Feed};
 use evidence::Evidence;
@@ -289,7 +289,12 @@ impl Checkpoints {
     pub(super) fn send_first(&mut self, cx: &mut Cx<'_, impl Io>) {
         if self.is_on() && self.lacks_positions() && cx.out.has_lease() {
             self.is_wanted = true;
-            self.send(cx, Vec::new());
+            if cx.gate.is_open() {
+                self.send(cx, Vec::new());
+            } else {
+                // A candidate commits no bundle.
+                cx.out.send(&self.next_checkpoint(cx.out).packet_out());
+            }
         }
     }
 
@@ -350,7 +355,7 @@ impl Checkpoints {
 
     /// Sends a checkpoint with the applications' changes in `entry`, and commits the open bundle. The fence has let its answers
     /// through at the same reading of the clock.
-    pub(super) fn send(&mut self, cx: &mut Cx<'_, impl Io>, mut entry: Vec<Piece>) {
+    pub(super) fn send(&mut self, cx: &mut Cx<'_, impl Io>, mut entry: Vec<Piece>) -> Name {
         let (out, bundles, is_bundled) = (&mut *cx.out, &mut cx.exit.bundles, self.bundles());
         let last = entry.pop().map(|piece| piece.encode()).unwrap_or_default();
         for piece in entry {
@@ -371,10 +376,12 @@ impl Checkpoints {
         }
         if is_bundled {
             bundles.added(out.send_command(&bundles.add(checkpoint.carrying(&last))));
-            return commit(cx, answered);
+            commit(cx, answered);
+        } else {
+            out.send_command(&checkpoint.carrying(&last));
+            self.try_bundle(cx);
         }
-        out.send_command(&checkpoint.carrying(&last));
-        self.try_bundle(cx);
+        checkpoint.name
     }
 
     /// Sends a checkpoint in a bundle, if the switch has yet to show that it carries bundles out.
@@ -449,7 +456,7 @@ impl Checkpoints {
     pub(super) fn handle(&mut self, cx: &mut Cx<'_, impl Io>, checkpoint: Checkpoint) -> Due {
         let is_own = checkpoint.by == cx.out.me();
         // It was sent after the masks.
-        if is_own && self.is_recovering() {
+        if is_own && (self.is_recovering() || cx.gate.mode() == Mode::Buffer) {
             self.open_feed(cx);
         }
         if !self.is_on() || !self.has_feed() {

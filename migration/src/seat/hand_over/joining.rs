@@ -4,7 +4,6 @@ use super::{Action, HandOvers, Party, restart};
 use crate::engine::{Engine, Event, PeerMessage, Side, Terms, Timer};
 use crate::gate::Mode;
 use crate::ownership::{AbortReason, Level, Migration, Op, State};
-use crate::protocol::Probe;
 use crate::report::What;
 use crate::seat::cx::Cx;
 use crate::seat::packets::check_lease;
@@ -16,24 +15,33 @@ use openflow::{Message, Role};
 /// Messages about migrations that this node is no party of yet, at most.
 const MAX_EARLY: usize = 32;
 
+/// What a node's applications and its guest mean for a move.
+pub(in crate::seat) struct Readiness {
+    /// Why they cannot serve the switch, if they cannot. A candidate declines then.
+    pub(in crate::seat) objection: Option<String>,
+    /// Whether they have yet to load the state. A candidate begins afterwards.
+    pub(in crate::seat) is_loading: bool,
+    /// Whether the state is known to be so small that a candidate can get it while the protocol runs.
+    pub(in crate::seat) has_small_state: bool,
+}
+
 impl HandOvers {
     /// Becomes a party of the running migration, if the log wants that of this node. Returns no action if it does not join.
-    /// With an `objection`, it declines to be a candidate.
-    pub(crate) fn join_running(
+    pub(in crate::seat) fn join_running(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
-        objection: Option<String>,
+        readiness: Readiness,
     ) -> Vec<Action> {
         self.rivals.announce(cx);
         if let Some((id, migration)) = &cx.view.log.running
             && check_lease(cx.out)
-            && let Some(engine) = self.engine_for(cx, *id, migration, objection)
+            && let Some(engine) = self.engine_for(cx, *id, migration, readiness)
         {
             let mut party = Party::new(engine, cx.out.me(), migration.nonce);
             if migration.state == State::Open && migration.source == cx.out.me() {
                 party.note(What::Opened, None, cx.view.running_since_us);
             }
-            return vec![self.join(cx.out, party), Action::Drive(self.follow(cx, migration))];
+            return vec![self.join(cx, party), Action::Drive(self.follow(cx, migration))];
         }
         vec![]
     }
@@ -44,10 +52,14 @@ impl HandOvers {
         cx: &mut Cx<'_, impl Io>,
         id: MigrationId,
         migration: &Migration,
-        objection: Option<String>,
+        readiness: Readiness,
     ) -> Option<Engine> {
         let (me, terms, gate) = (cx.out.me(), Terms::of(id, migration), cx.gate.mode());
         let may_start = migration.protocol.table().starts == Side::Target;
+        // The standbys cover a crash, so the candidates of a race need not be in step.
+        let is_open_to_all = readiness.has_small_state
+            && migration.candidates.len() > 1
+            && cx.view.log.level >= Level::SIXTH;
         let is_newer_session = self.began_in == Some(id) || self.began_ms > migration.started_at_ms;
         match migration.state {
             State::Open if migration.source == me => {
@@ -58,7 +70,8 @@ impl HandOvers {
                 // A source that is not settled as the one that answers has nothing to hand over: it joins once it is.
                 if gate == Mode::Process || (gate == Mode::Shadow && cx.gate.marker_waits()) {
                     // Where candidates begin, each waits for itself.
-                    let is_ready = |node| may_start || cx.view.log.standbys.contains(&node);
+                    let is_ready =
+                        |node| may_start || is_open_to_all || cx.view.log.standbys.contains(&node);
                     let engine = Engine::source(terms, &migration.candidates).inviting(is_ready);
                     return migration.candidates.iter().copied().any(is_ready).then_some(engine);
                 }
@@ -67,13 +80,14 @@ impl HandOvers {
             State::Open if may_start && self.began_in == Some(id) => {
                 self.decline(cx, &terms, "its session with the switch began anew".to_owned());
             }
-            State::Open if cx.view.log.is_catching_up => {}
+            State::Open
+                if readiness.is_loading || cx.view.log.is_catching_up && !is_open_to_all => {}
             State::Open if may_start && migration.candidates.contains(&me) => {
                 if self.rivals.hesitates(cx, id) {
                     return None;
                 }
-                mark!(candidate_cannot_serve, objection.is_some());
-                match objection.map_or_else(|| cx.out.take_place(), Err) {
+                mark!(candidate_cannot_serve, readiness.objection.is_some());
+                match readiness.objection.map_or_else(|| cx.out.take_place(), Err) {
                     Ok(()) => return Some(Engine::target(terms, me)),
                     Err(reason) => self.decline(cx, &terms, reason),
                 }
@@ -105,12 +119,25 @@ impl HandOvers {
         uninvited.filter(|node| log.standbys.contains(node)).map(Event::InStep).collect()
     }
 
-    /// Gives a race without an answer more time while a candidate gets in step, as a move to it alone has; returns whether it does.
-    pub(crate) fn extend_race(&self, cx: &mut Cx<'_, impl Io>) -> bool {
+    /// Restarts a timer while a candidate gets in step or loads the state, and the source goes on answering; returns whether it does.
+    pub(in crate::seat) fn extend(
+        &self,
+        cx: &mut Cx<'_, impl Io>,
+        timer: Timer,
+        readiness: &Readiness,
+    ) -> bool {
         let mut uninvited = self.party.iter().flat_map(|party| party.engine.uninvited());
-        let extends = cx.gate.is_open() && uninvited.any(|node| cx.view.log.late.contains(&node));
+        let extends = match timer {
+            Timer::Answer => {
+                cx.gate.is_open()
+                    && (!readiness.has_small_state
+                        || uninvited.any(|node| cx.view.log.late.contains(&node)))
+            }
+            Timer::Forward => readiness.is_loading && self.is_waiting_target(),
+            Timer::Poll | Timer::Proposal | Timer::Claim => false,
+        };
         if extends {
-            restart(cx.out, Timer::Answer);
+            restart(cx.out, timer);
         }
         extends
     }
@@ -124,9 +151,9 @@ impl HandOvers {
     ) -> Option<AbortReason> {
         let (me, status) = (cx.out.me(), &cx.view.status);
         // Another controller has taken the switch, which tells this node nothing more.
-        let is_demoted = (cx.gate.is_open() || cx.gate.is_suspended())
-            && status.role == Role::Slave
-            || migration.token.is_behind(status.generation);
+        let is_outdated = migration.token.is_behind(status.generation);
+        let is_demoted = (cx.gate.is_open() || cx.gate.is_suspended() || is_outdated)
+            && status.role == Role::Slave;
         // What an earlier session held is lost, and it may have asked for the commit.
         if is_demoted || self.is_undecided(&cx.view.log, me) {
             return Some(AbortReason::ChannelLost(me));
@@ -154,12 +181,12 @@ impl HandOvers {
         running.is_some_and(|(id, migration)| self.began_in == Some(*id) && open(migration))
     }
 
-    /// Takes in a source's invitation. `objection` is why this node's applications or guest cannot serve the switch, if they cannot.
-    pub(crate) fn handle_start(
+    /// Takes in a source's invitation.
+    pub(in crate::seat) fn handle_start(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         message: HandOver,
-        objection: Option<String>,
+        readiness: Readiness,
     ) -> Vec<Action> {
         let HandOver { migration: id, from, body: Body::Start { terms, nonce }, .. } = message
         else {
@@ -167,7 +194,14 @@ impl HandOvers {
         };
         let start = Action::Drive(Event::Peer { from, message: PeerMessage::Start });
         let terms = Terms { id, source: from, ..terms };
+        let log = &cx.view.log;
+        // Only the log makes this node follow the switch, and shows whether it may decline.
+        let needs_log = log.level >= Level::SIXTH
+            && (!log.follows || terms.protocol.table().cuts_by_checkpoint());
         match self.id() {
+            _ if readiness.is_loading || needs_log && log.last < Some(id) => {
+                self.keep_early(cx, message)
+            }
             // The log may have been quicker than the source.
             Some(ours) if ours == id && self.is(Side::Target) => return vec![start],
             // The last migration is over, or this one could not have opened: only the log is late here.
@@ -185,7 +219,7 @@ impl HandOvers {
                 self.keep_early(cx, message);
             }
             None if self.rivals.hesitates(cx, id) => self.keep_early(cx, message),
-            None => match take_place(cx.out, &terms, objection) {
+            None => match take_place(cx.out, &terms, readiness.objection) {
                 Ok(()) => {
                     return vec![self.join_invited(cx, terms, nonce), start, Action::FollowLog];
                 }
@@ -210,15 +244,17 @@ impl HandOvers {
         if let Some(id) = short_id.filter(|_| party.engine.marks_by_role()) {
             cx.sending(Right::Party).write(&Message::ShortId(id));
         }
-        self.join(cx.out, party)
+        self.join(cx, party)
     }
 
-    fn join(&mut self, out: &mut impl Io, mut party: Party) -> Action {
+    fn join(&mut self, cx: &mut Cx<'_, impl Io>, mut party: Party) -> Action {
+        let out = &mut *cx.out;
         // A source that cuts when it loses its role can answer nothing afterwards.
         party.finishes_backlog = !party.engine.terms().protocol.table().needs_role_status()
             && out.read(|state| state.level() < Level::FOURTH || state.source_finishes(party.id()));
         if out.read(|state| state.level()) >= Level::SIXTH {
             party.engine.trust_links();
+            party.late.clone_from(&cx.view.log.late);
         }
         out.report(SeatEvent::Joined(self.party.insert(party)));
         Action::Joined
@@ -252,8 +288,8 @@ impl HandOvers {
 fn take_place(out: &mut impl Io, terms: &Terms, objection: Option<String>) -> Result<(), String> {
     let id = terms.id;
     // The log may not have got here yet; what it holds already must not contradict.
-    out.read(|state| match state.migrations().get(&id) {
-        None => Ok(()),
+    let candidates = out.read(|state| match state.migrations().get(&id) {
+        None => Ok(0),
         Some(migration) if migration.state.is_final() => {
             Err(format!("migration {id} is {}", migration.state.name()))
         }
@@ -263,10 +299,10 @@ fn take_place(out: &mut impl Io, terms: &Terms, objection: Option<String>) -> Re
         Some(migration) if !migration.candidates.contains(&out.me()) => {
             Err(format!("node {} is no candidate of migration {id}", out.me()))
         }
-        Some(_) => Ok(()),
+        Some(migration) => Ok(migration.candidates.len()),
     })?;
     // Where there is no choice the log commits whatever is answered: a winner cannot decline.
-    if terms.protocol.table().probe == Probe::None {
+    if terms.protocol.table().commits_unasked(candidates) {
         return Ok(());
     }
     objection.map_or(Ok(()), Err)?;

@@ -11,6 +11,7 @@ mod party;
 mod rivals;
 mod transfer;
 
+pub(super) use joining::Readiness;
 pub use longest_wait::LongestWait;
 pub use party::Party;
 pub use rivals::hesitation;
@@ -24,6 +25,7 @@ use crate::engine::{self, Outcome, PeerMessage, Proposal, Side, Standing, Switch
 use crate::gate::Order;
 use crate::ownership::{Level, Migration, Op};
 use crate::protocol::Fact;
+use crate::report::What;
 use crate::{MigrationId, NodeId, Token};
 use openflow::{ErrorCode, Message, Role};
 use party::PartyKey;
@@ -210,12 +212,32 @@ impl HandOvers {
     pub(super) fn note_release(&mut self, requests: &mut Requests, released: &VecDeque<Run>) {
         if let Some(party) = self.party.as_mut().filter(|party| party.engine.side() != Side::Source)
         {
-            party.moved = released.iter().filter(|it| it.is_handed()).count() as u64;
-            party.report.buffered = released.len() as u64 - party.moved;
+            party.moved = party.left + released.iter().filter(|it| it.is_handed()).count() as u64;
+            party.report.buffered = (released.len() as u64).saturating_sub(party.moved);
             party.barriers = 0;
             requests.forget(|request| request == Request::Finish);
             party.has_released = true;
         }
+    }
+
+    /// Moves the end of the window to now. The release has waited for the lease, a replay or the applications' state.
+    pub(super) fn extend_window(&mut self, out: &impl Io) {
+        let marks = self.party.iter_mut().flat_map(|party| &mut party.report.marks);
+        marks
+            .filter(|mark| mark.what == What::Released)
+            .for_each(|mark| mark.at_us = out.leader_us());
+    }
+
+    /// Returns whether the target has begun to follow the switch only for this move.
+    pub(super) fn has_late_target(&self) -> bool {
+        self.party().is_some_and(|party| party.late.contains(&party.engine.target_node()))
+    }
+
+    /// Returns whether this node is a target that has asked for the last checkpoint of migration `id`, and waits for it.
+    pub(super) fn awaits_last(&self, id: MigrationId) -> bool {
+        self.party().is_some_and(|Party { engine, .. }| {
+            engine.id() == id && engine.knows(Fact::Copied) && !engine.has_all()
+        })
     }
 
     /// Returns the memory of the backlog that is arriving.
@@ -252,7 +274,7 @@ impl HandOvers {
         has_copies: bool,
     ) -> Vec<engine::Action> {
         let Some(party) = &mut self.party else { return Vec::new() };
-        party.engine.has_copies = has_copies;
+        party.engine.use_copies(has_copies);
         party.handle(out, event)
     }
 

@@ -34,6 +34,10 @@ pub struct Party {
     pub(super) has_progressed: bool,
     /// How many packet-ins of the source's backlog this party has taken over.
     pub(super) moved: u64,
+    /// How many of them it has found among its copies.
+    pub(super) left: u64,
+    /// The candidates that were not in step when this party joined.
+    pub(super) late: Vec<NodeId>,
     /// Where the source has cut, once its last word has come.
     pub(super) cut_of_source: Option<Cut>,
     /// Since when that word waits for a packet-in to be compared with.
@@ -76,6 +80,8 @@ impl Party {
             finishes_backlog: true,
             has_progressed: false,
             moved: 0,
+            left: 0,
+            late: Vec::new(),
             cut_of_source: None,
             compares_since: None,
             state_told: false,

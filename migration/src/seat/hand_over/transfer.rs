@@ -1,11 +1,12 @@
 //! What parties tell each other: the engine's messages, with the state and the packet-ins that they carry.
 
 use super::{Action, HandOvers, Party, restart};
-use crate::delivery::Delivery;
 use crate::delivery::buffer::{Origin, Run};
+use crate::delivery::{Delivery, Name, Position};
 use crate::engine::{Event, PeerMessage, Side, Timer};
 use crate::ownership::Level;
 use crate::protocol::Fact;
+use crate::report::{Message as Kind, What};
 use crate::seat::cx::Cx;
 use crate::seat::{Account, Body, Cut, Ending, HandOver, Io, SeatEvent};
 use crate::{MigrationId, NodeId};
@@ -36,6 +37,7 @@ impl HandOvers {
             return vec![];
         };
         let drive = |message| Action::Drive(Event::Peer { from, message });
+        let is_last = matches!(message.body, Body::Last { .. });
         let message = match message.body {
             // These go to other handlers.
             Body::Start { .. }
@@ -107,7 +109,8 @@ impl HandOvers {
             {
                 None
             }
-            Body::Ending(Ending { account, is_rest, cut, waited_ms, backlog: _ }) => {
+            Body::Ending(ending) | Body::Last { ending, .. } => {
+                let Ending { account, is_rest, cut, waited_ms, backlog: _ } = ending;
                 if party.backlog.shed() > 0 && !party.engine.has_all() {
                     cx.out.report(SeatEvent::Shed(party.backlog.shed()));
                     party.note_shed(cx.view.log.level, party.backlog.shed());
@@ -115,7 +118,13 @@ impl HandOvers {
                 let backlog = std::mem::take(&mut party.backlog)
                     .into_packets(cx.out.now(), Duration::from_millis(waited_ms));
                 party.cut_of_source.get_or_insert(cut);
-                let message = if is_rest { PeerMessage::Rest } else { PeerMessage::End };
+                let message = if is_rest {
+                    PeerMessage::Rest
+                } else if is_last {
+                    PeerMessage::Last
+                } else {
+                    PeerMessage::End
+                };
                 return vec![Action::TakeOver(party.take_over(account, backlog)), drive(message)];
             }
             Body::End(account) => {
@@ -157,17 +166,8 @@ impl HandOvers {
                 return peer.send_frames(earlier.into_iter().map(Message::PacketIn), Body::Earlier);
             }
             PeerMessage::Taken => Body::Taken,
-            PeerMessage::End => {
-                if let Some(copy) = &party.copy {
-                    let changes = |piece, last| Body::Changes { piece, last };
-                    peer.send_pieces(&app.export_changes(copy), changes);
-                } else if !party.state_told || !party.refused.is_empty() {
-                    peer.send_state(party, app);
-                }
-                // Another controller may have taken the switch before all answers were there: the target sends them again.
-                if !party.refused.is_empty() {
-                    peer.send_frames(party.refused.iter().cloned(), Body::Kept);
-                }
+            PeerMessage::End | PeerMessage::Last => {
+                peer.send_changes(party, app);
                 peer.send_backlog(party, cut, false)
             }
             PeerMessage::Nothing => Body::Nothing,
@@ -187,6 +187,32 @@ impl HandOvers {
             PeerMessage::Refuse(reason) => Body::Refuse(reason),
         };
         peer.send(body);
+    }
+
+    /// Tells the target of the last `checkpoint`. It answers its copies from `after` on, and first those that are `sent` to it.
+    pub(crate) fn tell_last(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        app: &impl App,
+        checkpoint: Name,
+        after: Position,
+        sent: Vec<Run>,
+    ) {
+        let Some(party) = &mut self.party else { return };
+        party.note(What::Sent(Kind::CheckpointOut), None, cx.out.leader_us());
+        let left = cx.gate.backlog().len().saturating_sub(sent.len()) as u64;
+        let mut peer = Peer { id: party.id(), to: party.engine.target_node(), cx };
+        peer.send_changes(party, app);
+        let ending = peer.send_packets(party, sent.into_iter());
+        peer.send(Body::Last { checkpoint, after, left, ending });
+    }
+
+    /// Records that this checkpoint has come, and how many packet-ins the source has `left` to the copies.
+    pub(crate) fn note_last(&mut self, out: &impl Io, left: u64) {
+        if let Some(party) = &mut self.party {
+            party.note(What::Got(Kind::CheckpointIn), None, out.leader_us());
+            party.left = left;
+        }
     }
 }
 
@@ -255,26 +281,54 @@ impl<O: Io> Peer<'_, '_, O> {
             && view.status.delivery == Delivery::AtLeastOnce
     }
 
+    /// Sends what the target lacks of the state, and the answers that the switch has refused because another controller had taken it.
+    fn send_changes(&mut self, party: &mut Party, app: &impl App) {
+        if let Some(copy) = &party.copy {
+            self.send_pieces(&app.export_changes(copy), |piece, last| Body::Changes {
+                piece,
+                last,
+            });
+        } else if !party.state_told || !party.refused.is_empty() {
+            self.send_state(party, app);
+        }
+        if !party.refused.is_empty() {
+            self.send_frames(party.refused.iter().cloned(), Body::Kept);
+        }
+    }
+
     /// Sends the source's backlog; returns its last word.
     fn send_backlog(&mut self, party: &Party, cut: Cut, is_rest: bool) -> Body {
-        let (gate, version) = (self.cx.gate, self.cx.exit.version);
-        let account = Account { marks: party.report.marks.clone(), shadowed: gate.held() as u64 };
         if self.cx.view.log.level < Level::FOURTH {
+            let account = self.account(party);
             return if is_rest { Body::Rest(account) } else { Body::End(account) };
         }
-        let with_held = is_rest && self.holds_backlog(party);
+        let (gate, with_held) = (self.cx.gate, is_rest && self.holds_backlog(party));
         mark!(deposed_source_hands_over_positions, with_held && gate.held() > 0);
-        let packets =
-            gate.backlog().iter().chain(gate.kept().take_while(|_| with_held).cloned()).filter_map(
-                |held| {
-                    let frame = encode(version, Message::PacketIn(held.packet()?.clone()))?;
-                    Some((frame, held.stamp().map(|stamp| stamp.position)))
-                },
-            );
+        let packets = gate.backlog().iter().chain(gate.kept().take_while(|_| with_held).cloned());
+        Body::Ending(Ending { is_rest, cut, ..self.send_packets(party, packets) })
+    }
+
+    fn send_packets(&mut self, party: &Party, packets: impl Iterator<Item = Run>) -> Ending {
+        let version = self.cx.exit.version;
+        let packets = packets.filter_map(|held| {
+            let frame = encode(version, Message::PacketIn(held.packet()?.clone()))?;
+            Some((frame, held.stamp().map(|stamp| stamp.position)))
+        });
         let body = |first, packets| Body::Backlog { first, packets };
         let backlog = self.send_chunks(packets, |(frame, _)| frame.len(), body);
-        let waited_ms = gate.backlog().describe(self.cx.out.now()).waited.as_millis() as u64;
-        Body::Ending(Ending { account, is_rest, backlog, waited_ms, cut })
+        let waited_ms =
+            self.cx.gate.backlog().describe(self.cx.out.now()).waited.as_millis() as u64;
+        Ending {
+            account: self.account(party),
+            is_rest: false,
+            backlog,
+            waited_ms,
+            cut: Cut::default(),
+        }
+    }
+
+    fn account(&self, party: &Party) -> Account {
+        Account { marks: party.report.marks.clone(), shadowed: self.cx.gate.held() as u64 }
     }
 }
 

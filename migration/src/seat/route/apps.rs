@@ -126,8 +126,19 @@ impl<A: App> Seat<A> {
         if self.hand_over.replays_rest() {
             self.apps.iter_mut().for_each(|apps| apps.replay_state(false));
         }
+        // A candidate may have waited for its applications.
+        if self.view.log.running.is_some()
+            && self.apps.as_ref().is_some_and(|apps| apps.loads_ahead())
+            && !self.readiness(out).is_loading
+        {
+            if self.party().is_none() && self.view.log.owner != Some(out.me()) {
+                self.join_running(out);
+            }
+            self.handle_early(out);
+        }
         while let Some(apps) = &mut self.apps {
             let followed = apps.follow_gate(cx!(self, out), self.delivery.has_feed());
+            apps.load(cx!(self, out));
             self.note_gap(out, followed);
             self.ask_ahead(out);
             if !self.step(out) && !self.take_put_off_steps(out) {

@@ -187,13 +187,16 @@ impl<A: App> Seat<A> {
         match step {
             // The next hand-over could begin without the source's last changes.
             engine::Action::Propose(Proposal::Finish) => {
-                self.apps.as_ref().is_some_and(|apps| apps.replica().awaits())
+                self.apps.as_ref().is_some_and(|apps| apps.replica().awaits() || apps.is_loading())
             }
             engine::Action::Tell { message: engine::PeerMessage::LocalState, .. } => {
                 self.is_catching_up()
             }
             engine::Action::Tell { message: engine::PeerMessage::End, .. } => {
                 self.awaits_next_packet(out)
+            }
+            engine::Action::Tell { message: engine::PeerMessage::Last, .. } => {
+                self.is_catching_up() || !check_lease(out)
             }
             step if self.hand_over.cuts_after_commit(step) => !check_lease(out),
             step => step.confirms() && self.is_catching_up(),
@@ -208,6 +211,7 @@ impl<A: App> Seat<A> {
         self.publish_state(out);
         for step in self.hand_over.take_put_off() {
             if step == engine::Action::Propose(Proposal::Finish) {
+                self.hand_over.extend_window(out);
                 self.drive(out, engine::Event::Timeout(engine::Timer::Proposal));
             } else if self.hand_over.is(Side::Source) || self.hand_over.cuts_after_commit(&step) {
                 self.take_step(out, step);

@@ -58,7 +58,7 @@ impl<A: App> Seat<A> {
 
     /// Returns whether a source must keep its last word until a packet-in has followed its cut.
     pub(super) fn awaits_next_packet(&self, out: &mut impl Io) -> bool {
-        let cut = self.cut().filter(|_| !self.delivery.is_on());
+        let cut = self.cut().filter(|_| self.compares_next_packet());
         cut.and_then(|cut| self.cuts.source_waits_until(cut))
             .is_some_and(|due| waits_until(out, due))
     }
@@ -72,18 +72,30 @@ impl<A: App> Seat<A> {
     ) -> bool {
         let ours = self.cut();
         let is_target = self.hand_over.id() == Some(id) && self.hand_over.is(Side::Target);
-        if !is_target || self.delivery.is_on() || !ours.unwrap_or_default().lacks_next_of(source) {
+        if !is_target
+            || !self.compares_next_packet()
+            || !ours.unwrap_or_default().lacks_next_of(source)
+        {
             return false;
         }
-        out.look_at_clock();
         // The time counts once the marker is here.
-        let since =
-            if ours.is_some() { self.hand_over.compares_since(out.now()) } else { out.now() };
-        let waits = waits_until(out, since + MAX_LAG);
+        let waits =
+            if ours.is_some() { self.may_lag(out) } else { waits_until(out, out.now() + MAX_LAG) };
         if !waits && let Some(event) = self.note_divergence(out) {
             self.drive(out, event);
         }
         waits
+    }
+
+    /// Returns whether the target may know no packet-in before its cut.
+    fn compares_next_packet(&self) -> bool {
+        !self.delivery.is_on() || self.hand_over.has_late_target()
+    }
+
+    /// Returns whether a target may still wait for what its source has got from the switch.
+    pub(super) fn may_lag(&mut self, out: &mut impl Io) -> bool {
+        out.look_at_clock();
+        waits_until(out, self.hand_over.compares_since(out.now()) + MAX_LAG)
     }
 
     /// Ends these waits, if the packet-in has come or the time is up.

@@ -136,6 +136,7 @@ impl<A: App> Seat<A> {
         }
         self.offer_due_copies(out);
         self.get_in_step(out);
+        self.follow_cut(out);
     }
 
     fn offer_due_copies(&mut self, out: &mut impl Io) {
@@ -259,6 +260,9 @@ impl<A: App> Seat<A> {
         }
         if due.release {
             self.resume(out);
+        }
+        if self.party().is_some() {
+            self.follow_cut(out);
         }
     }
 

@@ -5,8 +5,9 @@ use crate::engine::{self, PeerMessage, Side, SwitchEvent};
 use crate::gate::{Mode, Order};
 use crate::protocol::Fact;
 use crate::reconcile::{self, Wanted};
+use crate::seat::apps::Apps;
 use crate::seat::cx::cx;
-use crate::seat::hand_over::{Action, packets_of};
+use crate::seat::hand_over::{Action, Readiness, packets_of};
 use crate::seat::{Body, HandOver, Io, Marker, Seat};
 use crate::{MigrationId, NodeId};
 use network::App;
@@ -31,9 +32,13 @@ impl<A: App> Seat<A> {
             {
                 return self.hand_over.put_message_off(message);
             }
+            Body::LocalState { last: true, .. } if self.awaits_copies(out) => {
+                return self.hand_over.put_message_off(message);
+            }
+            Body::Last { .. } => return self.handle_last(out, message),
             Body::Start { .. } => {
-                let objection = self.objection();
-                self.hand_over.handle_start(cx!(self, out), message, objection)
+                let readiness = self.readiness(out);
+                self.hand_over.handle_start(cx!(self, out), message, readiness)
             }
             _ => self.hand_over.handle_peer(cx!(self, out), message, &mut self.app),
         };
@@ -52,9 +57,15 @@ impl<A: App> Seat<A> {
         }
     }
 
-    /// Returns why this node's applications or its guest could not take the switch over now.
-    fn objection(&self) -> Option<String> {
-        self.apps.as_ref().and_then(|apps| apps.objection()).or_else(|| self.guest.objection())
+    /// Returns what this node's applications and its guest mean for a move.
+    pub(super) fn readiness(&self, out: &impl Io) -> Readiness {
+        let apps = self.apps.as_deref();
+        Readiness {
+            objection: apps.and_then(Apps::objection).or_else(|| self.guest.objection()),
+            is_loading: apps.is_some_and(|apps| !apps.leads() && apps.needs_loading())
+                && !self.view.nears_deadline(out),
+            has_small_state: apps.is_none_or(Apps::has_small_state),
+        }
     }
 
     /// Takes in a backup's packet-ins. The winner does not wait for them, so they may come after the hand-over.
@@ -86,8 +97,8 @@ impl<A: App> Seat<A> {
         if self.guest.delays_move {
             return;
         }
-        let objection = self.objection();
-        let actions = self.hand_over.join_running(cx!(self, out), objection);
+        let readiness = self.readiness(out);
+        let actions = self.hand_over.join_running(cx!(self, out), readiness);
         if actions.is_empty() {
             return;
         }
@@ -120,7 +131,7 @@ impl<A: App> Seat<A> {
         let has_diverged = self.hand_over.cut_of_source().is_some_and(differs);
         let divergence = has_diverged.then(|| self.note_divergence(out)).flatten();
         for event in divergence.into_iter().chain([event]) {
-            for step in self.hand_over.handle(out, event, self.delivery.is_in_step()) {
+            for step in self.hand_over.handle(out, event, self.has_copies()) {
                 self.take_step(out, step);
             }
         }
@@ -148,13 +159,16 @@ impl<A: App> Seat<A> {
         self.apply(out, actions);
     }
 
-    fn apply(&mut self, out: &mut impl Io, actions: Vec<Action>) {
+    pub(super) fn apply(&mut self, out: &mut impl Io, actions: Vec<Action>) {
         for action in actions {
             match action {
                 Action::Drive(event) => self.drive(out, event),
                 Action::Joined => {
                     self.reconcile(out, reconcile::Event::Wanted(Wanted::HandsOff));
                     self.announce_overload(out);
+                    if self.hand_over.is(Side::Source) {
+                        self.delivery.brief_candidates(cx!(self, out));
+                    }
                 }
                 Action::FollowLog => self.follow_log(out),
                 Action::Gate(order) => self.order(out, order),
@@ -193,7 +207,7 @@ impl<A: App> Seat<A> {
         // Another master has ended this node's stream, perhaps before the marker, so the winner must replay.
         let is_cut_short = self.delivery.awaits_role()
             && self.party().is_some_and(|it| it.engine().knows(Fact::Demoted));
-        let message = if is_cut_short && message == PeerMessage::End {
+        let message = if is_cut_short && matches!(message, PeerMessage::End | PeerMessage::Last) {
             self.abandon(out, self.party().map_or(&[], |party| party.refused()));
             PeerMessage::Nothing
         } else {
@@ -202,6 +216,10 @@ impl<A: App> Seat<A> {
         let mut earlier = Vec::new();
         match message {
             PeerMessage::End | PeerMessage::Rest => self.tell_version(out, to),
+            PeerMessage::Last => {
+                self.tell_version(out, to);
+                return self.tell_last(out);
+            }
             PeerMessage::Earlier if self.party().is_some() => earlier = self.gate.show_before(to),
             _ => {}
         }

@@ -7,6 +7,7 @@ mod backlog;
 mod cuts;
 mod delivery;
 mod hand_over;
+mod last;
 mod log;
 mod packets;
 mod release;

@@ -12,8 +12,12 @@ impl<A: App> Seat<A> {
     pub fn handle_timer(&mut self, out: &mut impl Io, timer: Timer) {
         self.assert_invariants();
         match timer {
-            Timer::Engine(engine::Timer::Answer) if self.hand_over.extend_race(cx!(self, out)) => {}
-            Timer::Engine(timer) => self.drive(out, engine::Event::Timeout(timer)),
+            Timer::Engine(timer) => {
+                let readiness = self.readiness(out);
+                if !self.hand_over.extend(cx!(self, out), timer, &readiness) {
+                    self.drive(out, engine::Event::Timeout(timer));
+                }
+            }
             Timer::Lease | Timer::Release => self.resume(out),
             Timer::Race => self.follow_log(out),
             Timer::Cut => self.follow_cut(out),

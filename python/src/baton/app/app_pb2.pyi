@@ -19,7 +19,7 @@ class FromApp(_message.Message):
     def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., replies: _Optional[_Iterable[_Union[Reply, _Mapping]]] = ..., busy_us: _Optional[int] = ..., is_stopped: _Optional[bool] = ...) -> None: ...
 
 class Hello(_message.Message):
-    __slots__ = ("name", "version", "oldest", "wants_ticks", "wants_network", "guards", "durable", "has_cluster_copy")
+    __slots__ = ("name", "version", "oldest", "wants_ticks", "wants_network", "guards", "durable", "has_cluster_copy", "takes_updates")
     NAME_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     OLDEST_FIELD_NUMBER: _ClassVar[int]
@@ -28,6 +28,7 @@ class Hello(_message.Message):
     GUARDS_FIELD_NUMBER: _ClassVar[int]
     DURABLE_FIELD_NUMBER: _ClassVar[int]
     HAS_CLUSTER_COPY_FIELD_NUMBER: _ClassVar[int]
+    TAKES_UPDATES_FIELD_NUMBER: _ClassVar[int]
     name: str
     version: int
     oldest: int
@@ -36,7 +37,8 @@ class Hello(_message.Message):
     guards: bool
     durable: _containers.RepeatedScalarFieldContainer[str]
     has_cluster_copy: bool
-    def __init__(self, name: _Optional[str] = ..., version: _Optional[int] = ..., oldest: _Optional[int] = ..., wants_ticks: _Optional[bool] = ..., wants_network: _Optional[bool] = ..., guards: _Optional[bool] = ..., durable: _Optional[_Iterable[str]] = ..., has_cluster_copy: _Optional[bool] = ...) -> None: ...
+    takes_updates: bool
+    def __init__(self, name: _Optional[str] = ..., version: _Optional[int] = ..., oldest: _Optional[int] = ..., wants_ticks: _Optional[bool] = ..., wants_network: _Optional[bool] = ..., guards: _Optional[bool] = ..., durable: _Optional[_Iterable[str]] = ..., has_cluster_copy: _Optional[bool] = ..., takes_updates: _Optional[bool] = ...) -> None: ...
 
 class ToApp(_message.Message):
     __slots__ = ("inputs", "level")
@@ -47,7 +49,7 @@ class ToApp(_message.Message):
     def __init__(self, inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., level: _Optional[int] = ...) -> None: ...
 
 class Input(_message.Message):
-    __slots__ = ("dpid", "number", "unix_ms", "load", "lost", "shared", "gained", "packet", "port", "flow_removed", "error", "tick", "changed", "timer", "result", "work", "request", "rewind", "removal")
+    __slots__ = ("dpid", "number", "unix_ms", "load", "lost", "shared", "gained", "packet", "port", "flow_removed", "error", "tick", "changed", "timer", "result", "work", "request", "rewind", "update", "removal")
     DPID_FIELD_NUMBER: _ClassVar[int]
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     UNIX_MS_FIELD_NUMBER: _ClassVar[int]
@@ -66,6 +68,7 @@ class Input(_message.Message):
     WORK_FIELD_NUMBER: _ClassVar[int]
     REQUEST_FIELD_NUMBER: _ClassVar[int]
     REWIND_FIELD_NUMBER: _ClassVar[int]
+    UPDATE_FIELD_NUMBER: _ClassVar[int]
     REMOVAL_FIELD_NUMBER: _ClassVar[int]
     dpid: int
     number: int
@@ -85,8 +88,9 @@ class Input(_message.Message):
     work: Named
     request: Request
     rewind: Shared
+    update: Update
     removal: Removal
-    def __init__(self, dpid: _Optional[int] = ..., number: _Optional[int] = ..., unix_ms: _Optional[int] = ..., load: _Optional[_Union[Load, _Mapping]] = ..., lost: _Optional[_Union[Empty, _Mapping]] = ..., shared: _Optional[_Union[Shared, _Mapping]] = ..., gained: _Optional[_Union[Empty, _Mapping]] = ..., packet: _Optional[_Union[Packet, _Mapping]] = ..., port: _Optional[_Union[Port, _Mapping]] = ..., flow_removed: _Optional[str] = ..., error: _Optional[str] = ..., tick: _Optional[_Union[Empty, _Mapping]] = ..., changed: _Optional[_Union[Empty, _Mapping]] = ..., timer: _Optional[str] = ..., result: _Optional[_Union[Named, _Mapping]] = ..., work: _Optional[_Union[Named, _Mapping]] = ..., request: _Optional[_Union[Request, _Mapping]] = ..., rewind: _Optional[_Union[Shared, _Mapping]] = ..., removal: _Optional[_Union[Removal, _Mapping]] = ...) -> None: ...
+    def __init__(self, dpid: _Optional[int] = ..., number: _Optional[int] = ..., unix_ms: _Optional[int] = ..., load: _Optional[_Union[Load, _Mapping]] = ..., lost: _Optional[_Union[Empty, _Mapping]] = ..., shared: _Optional[_Union[Shared, _Mapping]] = ..., gained: _Optional[_Union[Empty, _Mapping]] = ..., packet: _Optional[_Union[Packet, _Mapping]] = ..., port: _Optional[_Union[Port, _Mapping]] = ..., flow_removed: _Optional[str] = ..., error: _Optional[str] = ..., tick: _Optional[_Union[Empty, _Mapping]] = ..., changed: _Optional[_Union[Empty, _Mapping]] = ..., timer: _Optional[str] = ..., result: _Optional[_Union[Named, _Mapping]] = ..., work: _Optional[_Union[Named, _Mapping]] = ..., request: _Optional[_Union[Request, _Mapping]] = ..., rewind: _Optional[_Union[Shared, _Mapping]] = ..., update: _Optional[_Union[Update, _Mapping]] = ..., removal: _Optional[_Union[Removal, _Mapping]] = ...) -> None: ...
 
 class Named(_message.Message):
     __slots__ = ("name", "json")
@@ -142,6 +146,16 @@ class Load(_message.Message):
     version: int
     ports: _containers.RepeatedCompositeFieldContainer[Port]
     def __init__(self, state: _Optional[_Mapping[str, bytes]] = ..., version: _Optional[int] = ..., ports: _Optional[_Iterable[_Union[Port, _Mapping]]] = ...) -> None: ...
+
+class Update(_message.Message):
+    __slots__ = ("changes", "version", "ports")
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    PORTS_FIELD_NUMBER: _ClassVar[int]
+    changes: _containers.RepeatedCompositeFieldContainer[Change]
+    version: int
+    ports: _containers.RepeatedCompositeFieldContainer[Port]
+    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., version: _Optional[int] = ..., ports: _Optional[_Iterable[_Union[Port, _Mapping]]] = ...) -> None: ...
 
 class Packet(_message.Message):
     __slots__ = ("in_port", "data", "table", "cookie", "vlan", "metadata")

@@ -52,6 +52,7 @@ class Runner:
             guards=app.guards,
             durable=app.durable,
             has_cluster_copy=bool(app.cluster.handlers),
+            takes_updates=True,
         )
         return pb.FromApp(hello=hello)
 
@@ -67,6 +68,12 @@ class Runner:
             kind = it.WhichOneof("kind")
             if kind == "work":
                 self._begin(partial(self._work, it))
+            elif kind == "update":
+                # Loading is no work of a handler, so it does not count as the switch's load.
+                answer.busy_us = (now - began) // 1_000 if answer.replies else 0
+                self._update(it, answer)
+                yield answer
+                answer, began = pb.FromApp(), time.perf_counter_ns()
             elif it.number:
                 self._transact(it, kind, answer.replies.add(dpid=it.dpid, number=it.number))
             elif kind == "load":
@@ -79,6 +86,15 @@ class Runner:
                 self._lose(it.dpid)
         answer.busy_us = (time.perf_counter_ns() - began) // 1_000
         yield answer
+
+    def _update(self, it: pb.Input, answer: pb.FromApp) -> None:
+        switch = self._switches[it.dpid]
+        for change in it.update.changes:
+            switch.state._put(change.key, change.value if change.HasField("value") else None)
+        switch._version = it.update.version
+        switch._note_ports(it.update.ports)
+        if it.number:
+            answer.replies.add(dpid=it.dpid, number=it.number)
 
     def _lose(self, dpid: int) -> None:
         try:

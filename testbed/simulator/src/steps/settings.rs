@@ -30,7 +30,10 @@ impl Action {
         };
         let _ = self.call(async |mut client| client.pin_switch(request).await).await;
 
-        let protocol = self.random.pick(&["erc", "erc-early", "erc-precopy"]).map(str::to_owned);
+        let protocol = self
+            .random
+            .pick(&["erc", "erc-early", "erc-precopy", "erc-checkpoint"])
+            .map(str::to_owned);
         let request = ChangeSettingsRequest { protocol, ..Default::default() };
         let _ = self.call(async |mut client| client.change_settings(request).await).await;
 

@@ -99,6 +99,7 @@ fn fits(protocol: Protocol, victim: Victim) -> bool {
         Protocol::Erc
             | Protocol::ErcEarly
             | Protocol::ErcPrecopy
+            | Protocol::ErcCheckpoint
             | Protocol::ErcM2eS2m
             | Protocol::ErcE2sS2e
             | Protocol::Elasticon

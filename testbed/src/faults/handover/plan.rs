@@ -138,6 +138,7 @@ impl Phase {
         match protocol {
             Protocol::Erc | Protocol::ErcEarly | Protocol::ErcM2sE2m | Protocol::ErcM2eE2m => ERC,
             Protocol::ErcPrecopy => ERC_PRECOPY,
+            Protocol::ErcCheckpoint => ERC_CHECKPOINT,
             Protocol::ErcM2eS2m => ERC_M2E_S2M,
             Protocol::ErcE2sS2e => ERC_E2S_S2E,
             Protocol::Elasticon | Protocol::ElasticonFlowRemoved => ELASTICON,
@@ -168,6 +169,13 @@ const ERC: &[Phase] = &[Phase::OPENED, MARKER, DRAIN, MASTER, ANSWER];
 const ERC_PRECOPY: &[Phase] =
     &[Phase::OPENED, Phase::of("probe", Winner, What::Barrier), MARKER, DRAIN, ANSWER, MASTER];
 
+const ERC_CHECKPOINT: &[Phase] = &[
+    Phase::OPENED,
+    Phase::of("probe", Winner, What::Barrier),
+    MASTER,
+    ANSWER,
+    Phase::nth("confirm", Winner, What::Barrier, 3),
+];
 const ERC_M2E_S2M: &[Phase] = &[
     Phase::OPENED,
     MARKER,

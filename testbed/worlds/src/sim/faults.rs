@@ -124,7 +124,7 @@ impl Boundary {
             PeerMessage::Ready { .. } => Self::TellReady,
             PeerMessage::LocalState => Self::TellState,
             PeerMessage::Taken => Self::TellTaken,
-            PeerMessage::End => Self::TellEnd,
+            PeerMessage::End | PeerMessage::Last => Self::TellEnd,
             PeerMessage::Rest | PeerMessage::Nothing | PeerMessage::Earlier => Self::TellRest,
             PeerMessage::Collect => Self::TellCollect,
             PeerMessage::Refuse(_) => Self::TellRefuse,

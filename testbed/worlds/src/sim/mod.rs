@@ -100,7 +100,7 @@ pub struct Scenario {
     pub only: Option<Fault>,
     /// The protocol of every migration that is not a preparation; any exact one if not given.
     pub protocol: Option<Protocol>,
-    /// Whether all protocols are equally likely. Otherwise the default one has two fifths of the moves.
+    /// Whether the protocols that cut without copies are equally likely. Otherwise `erc` has a third of the moves, and `erc-checkpoint` a sixth.
     pub even_protocols: bool,
     /// What becomes of packet-ins in a crash.
     pub delivery: Delivery,

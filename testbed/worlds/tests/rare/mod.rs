@@ -2,7 +2,7 @@
 
 use migration::delivery::Delivery::{AtLeastOnce, BestEffort, ExactlyOnce};
 use migration::ownership::Level;
-use migration::ownership::Protocol::{Direct, Erc, ErcE2sS2e};
+use migration::ownership::Protocol::{Direct, Erc, ErcCheckpoint, ErcE2sS2e};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use worlds::sim::Workload::{self, Answers, Apps, Guest};
 use worlds::sim::{self, Fault, Scenario, Tally};
@@ -55,6 +55,11 @@ cases! {
         runs(Scenario { even_protocols: false, ..usual(Guest) });
     owner_offers_unplaced_copies: 930_103_683,
         runs(Scenario { even_protocols: false, ..everyday(Apps) });
+    winner_without_copies_asks_again: 1,
+        runs(Scenario { delivery: BestEffort, only: Some(Fault::PeerStreamLost), ..usual(Answers) });
+    state_changes_while_it_loads: 1, runs(Scenario { delivery: ExactlyOnce, ..crashes(Apps) });
+    last_checkpoint_comes_with_backlog: 1,
+        runs(Scenario { protocol: Some(ErcCheckpoint), overload: true, ..usual(Apps) });
     doubted_answer_is_confirmed: 41_002_686, runs(usual(Guest));
     fresh_start_is_cut_short: 81_058_880, runs(Scenario { level: Level::FIFTH, ..usual(Guest) });
     fresh_start_spares_used_flows: 81_058_880, runs(usual(Guest));

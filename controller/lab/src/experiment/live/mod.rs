@@ -84,7 +84,8 @@ impl Lab {
         progress: &dyn Fn(Duration),
     ) -> Result<Observed, Failure> {
         let mut admin = self.admin(setting);
-        let (leaders, waits) = (vec![(Duration::ZERO, admin.leader().await?)], self.waits());
+        let (leaders, before) =
+            (vec![(Duration::ZERO, admin.leader().await?)], self.thread_times());
         let Self { policy, programs, function, runner, distances, struck, .. } = self;
         let Runner { switches, cluster, .. } = runner;
         let (offsets, began, mut schedule) =
@@ -128,10 +129,12 @@ impl Lab {
             failed = faults => return failed,
         };
         let length = began.elapsed().min(setting.duration);
-        let waited = |(thread, all): (PathBuf, Duration)| {
-            all.saturating_sub(waits.get(&thread).copied().unwrap_or_default())
-        };
-        let starved = self.waits().into_iter().map(waited).max().unwrap_or_default();
+        let (mut starved, mut processor) = (Duration::ZERO, BTreeMap::<u64, Duration>::new());
+        for (thread, [ran, waited]) in self.thread_times() {
+            let [had_run, had_waited] = before.get(&thread).copied().unwrap_or_default();
+            starved = starved.max(waited.saturating_sub(had_waited));
+            *processor.entry(thread.0).or_default() += ran.saturating_sub(had_run);
+        }
         if ending == Ending::Complete {
             self.await_answers().await;
             sleep(AFTERMATH).await;
@@ -139,6 +142,7 @@ impl Lab {
         let ledgers = self.runner.switches.take_ledgers().into_iter().zip(offsets).collect();
         let (migrations, mut slowest, mut warnings) = (self.migrations()?, Vec::new(), Vec::new());
         let mut records = migrations.clone();
+        records.retain(|it| it.reason != preparation::REASON);
         keep_slowest(&mut records, |it| it);
         let mut admin = self.admin(setting);
         for record in records {
@@ -158,6 +162,7 @@ impl Lab {
             ending,
             length,
             starved,
+            processor,
             ledgers,
             migrations,
             events: schedule.events,
@@ -165,13 +170,17 @@ impl Lab {
         })
     }
 
-    fn waits(&self) -> BTreeMap<PathBuf, Duration> {
-        self.runner
-            .cluster
-            .ids()
-            .flat_map(|node| self.runner.cluster.process(node))
-            .flat_map(Process::waits)
-            .collect()
+    /// Returns how long each thread of each node has run, and has waited for a processor.
+    fn thread_times(&self) -> BTreeMap<(u64, PathBuf), [Duration; 2]> {
+        let cluster = &self.runner.cluster;
+        let of = |node| {
+            cluster
+                .process(node)
+                .into_iter()
+                .flat_map(Process::thread_times)
+                .map(move |(thread, times)| ((node, thread), times))
+        };
+        cluster.ids().flat_map(of).collect()
     }
 
     async fn await_answers(&self) {
@@ -196,10 +205,7 @@ impl Lab {
                     .map(|it: Migration| (it.id, it)),
             );
         }
-        Ok(all
-            .into_values()
-            .filter(|it| Some(it.id) > self.earlier && it.reason != preparation::REASON)
-            .collect())
+        Ok(all.into_values().filter(|it| Some(it.id) > self.earlier).collect())
     }
 
     fn admin(&self, setting: &Setting) -> Admin {

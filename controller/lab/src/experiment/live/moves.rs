@@ -54,7 +54,8 @@ pub(super) async fn by_function(
 ) -> Result<(), Failure> {
     let Shared { setting, began, need, .. } = shared;
     let switches = setting.first_owners.iter().map(|owner| (*owner, 0.0, 0)).collect();
-    let mut view = View { time_s: 0.0, nodes: Vec::new(), switches, responses: Vec::new() };
+    let mut view =
+        View { time_s: 0.0, is_busy: false, nodes: Vec::new(), switches, responses: Vec::new() };
     let mut clock = interval_at(*began + setting.policy_every, setting.policy_every);
     clock.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {

@@ -223,15 +223,16 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    /// Returns what a function is told, unless moves still run.
-    pub(super) fn view(&self) -> Option<View> {
+    /// Returns what a function is told.
+    pub(super) fn view(&self) -> View {
         let state = |it: &Switch| (it.owner, self.demand(it).offered_per_s, it.queue.len() as u64);
-        (self.moves.is_idle() && self.has_leader()).then(|| View {
+        View {
             time_s: self.time().as_secs_f64(),
+            is_busy: !self.moves.is_idle() || !self.has_leader(),
             nodes: self.up().collect(),
             switches: self.switches.iter().map(state).collect(),
             responses: self.switches.iter().map(|it| it.ledger.responses()).collect(),
-        })
+        }
     }
 
     /// Ends the run. In a complete one, the nodes first answer what still waits.

@@ -8,6 +8,7 @@ use crate::preparation;
 use crate::virtual_time::{self, Medium, World};
 use balance::{Moved, NodeId};
 use baton_proto::admin::{Candidate, Migration, Phases};
+use migration::delivery::Delivery;
 use migration::engine::Standing;
 use migration::gate;
 use migration::ownership::{
@@ -242,6 +243,7 @@ impl Simulation<'_> {
         );
         let record = Migration {
             winner: Some(winner.0),
+            protocol: order.protocol.as_run(&report, winner).to_string(),
             phases: Some(Phases {
                 open_us,
                 prepare_us,
@@ -297,8 +299,8 @@ impl Simulation<'_> {
         if migration.reason != preparation::REASON {
             self.observed.slowest.push((migration.clone(), marks));
             keep_slowest(&mut self.observed.slowest, |it| &it.0);
-            self.observed.migrations.push(migration);
         }
+        self.observed.migrations.push(migration);
         self.plan(0, Event::Nodes);
     }
 }
@@ -362,7 +364,8 @@ impl Medium for Hops<'_, '_> {
                     ),
                 };
                 (record.backlog_moved, *stage) = ((waiting - begun) as u64, Stage::Cut);
-                simulation.hold(switch, asked.candidates[0].0, begun);
+                let winner = simulation.log.migrations()[&MigrationId(record.id)].winner;
+                simulation.hold(switch, winner.map_or(asked.candidates[0].0, |it| it.0), begun);
             }
             (gate::Order::Choose(winner), Stage::Cut) => {
                 simulation.switches[switch].held_by = Some(winner.0)
@@ -386,6 +389,10 @@ impl Medium for Hops<'_, '_> {
 
     fn commit_us(&self, by: NodeId) -> u64 {
         self.simulation.commit_time(by.0) / 1_000
+    }
+
+    fn has_copies(&self) -> bool {
+        self.simulation.setting.delivery != Some(Delivery::BestEffort)
     }
 
     fn is_standby(&self, node: NodeId) -> bool {

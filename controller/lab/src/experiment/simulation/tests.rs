@@ -195,3 +195,26 @@ proptest! {
         prop_assert_eq!(format!("{results:?}"), format!("{:?}", run(&text)));
     }
 }
+
+#[test]
+fn each_pause_is_the_delay_at_the_switch() {
+    for protocol in migration::ownership::Protocol::ALL.into_iter().filter(|it| it.is_exact()) {
+        let links = "delays: [{delay: 20ms}]\ndelay_log: false\nload: {rate: 500}\nmove_every: 1s";
+        let row = run(&format!(
+            "topology: linear,1\n{links}\ncompare: {{protocol: {protocol}}}\n{IDEAL}"
+        ))
+        .run;
+        let (pause_ms, delay_ms) = (row.pause_p50_ms.unwrap(), row.delay_p50_ms.unwrap());
+        assert_eq!(pause_ms, 20.0 * f64::from(protocol.cost().window), "{protocol}");
+        assert!((pause_ms - delay_ms).abs() <= 2.0, "{protocol}: {pause_ms} and {delay_ms}");
+    }
+}
+
+#[test]
+fn every_change_of_owner_is_listed_and_only_the_studied_ones_are_timed() {
+    let results = run(&format!(
+        "topology: linear,1\ndelays: [{{delay: 1ms}}]\ndelay_log: false\ncompare: {{protocol: erc-m2s-e2m}}\n{IDEAL}"
+    ));
+    assert_eq!(results.run.migrations, results.owners.len() - 1);
+    assert_eq!(results.run.total_p99_ms, Some(7.0));
+}

@@ -143,6 +143,7 @@ pub(in crate::sim) fn told(body: &Body) -> String {
         Body::End(_) => "End".to_owned(),
         Body::Backlog { packets, .. } => format!("Backlog({} packet-ins)", packets.len()),
         Body::Ending(it) => format!("Ending(rest: {}, {:?})", it.is_rest, it.cut),
+        Body::Last { after, left, .. } => format!("Last({left} packet-ins after {after:?})"),
         Body::Rest(_) => "Rest".to_owned(),
         Body::Late(bytes) => format!("Late({} bytes)", bytes.len()),
         Body::App(AppNote::Changes(_)) => "Changes".to_owned(),

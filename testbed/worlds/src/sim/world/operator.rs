@@ -127,10 +127,9 @@ impl World {
     fn draw_request(&mut self, switch: usize) -> Option<MoveRequest> {
         let dpid = self.switches[switch].dpid();
         let only = self.scenario.protocol;
-        let more = std::iter::repeat_n(
-            Protocol::default(),
-            if self.scenario.even_protocols { 0 } else { 5 },
-        );
+        let more = std::iter::repeat_n(Protocol::default(), 5)
+            .chain([Protocol::ErcCheckpoint; 3])
+            .filter(|_| !self.scenario.even_protocols);
         let known: Vec<_> =
             EXACT.into_iter().chain(more).filter(|it| it.level() <= self.scenario.level).collect();
         let operator = &mut self.operators[switch];
