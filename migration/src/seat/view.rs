@@ -199,6 +199,7 @@ impl LogView {
         let owner = switch.and_then(|switch| switch.owner);
         let running = switch.and_then(|switch| switch.migration);
         let arrival = switch.and_then(|it| it.history.iter().rfind(|it| it.from != Some(it.to)));
+        let last = state.migrations().last_key_value().map(|(&id, _)| id);
         let record = |id: MigrationId| state.migrations().get(&id).cloned();
         let up = state.nodes().iter().filter(|(_, node)| node.is_up());
         let candidates = state.migration_of(dpid).into_iter().flat_map(|moving| &moving.candidates);
@@ -220,12 +221,13 @@ impl LogView {
             is_equal: state.is_equal(me, dpid),
             followers: up.map(|(id, _)| *id).filter(|node| state.follows(*node, dpid)).collect(),
             standbys: switch.map(|switch| switch.standbys.clone()).unwrap_or_default(),
-            follows: state.follows(me, dpid),
+            // An invitation may overtake the entry that has dismissed this node.
+            follows: state.follows(me, dpid) || ours > last,
             is_catching_up: state.is_catching_up(me, dpid) && !has_lost,
             late: candidates.copied().filter(|node| state.is_catching_up(*node, dpid)).collect(),
             is_alone: switch.is_none_or(|switch| switch.connected.keys().all(|node| *node == me)),
             probed: switch.is_some_and(|switch| switch.probed),
-            last: state.migrations().last_key_value().map(|(&id, _)| id),
+            last,
             running: running.and_then(|id| Some((id, record(id)?))),
             ours: ours.and_then(record),
         }

@@ -50,7 +50,8 @@ pub(super) enum Feed {
     /// It does not ask for them.
     Off,
     /// It has asked. What comes before the barrier reply may be from an earlier time of following.
-    Opening,
+    /// Its own checkpoints from this one on follow that barrier.
+    Opening(Name),
     /// It follows them.
     On,
 }
@@ -86,16 +87,16 @@ impl Checkpoints {
         if cx.view.log.follows == (self.feed != Feed::Off) {
             return;
         }
-        self.feed = if cx.view.log.follows { Feed::Opening } else { Feed::Off };
+        self.feed = if cx.view.log.follows { Feed::Opening(self.next) } else { Feed::Off };
         self.forget_stream(cx);
-        if self.feed == Feed::Opening {
+        if self.feed != Feed::Off {
             cx.request(Request::Feed, &Message::BarrierRequest);
         }
     }
 
     /// Takes in that the switch has set the masks; returns whether this node has waited for that.
     pub(crate) fn open_feed(&mut self, cx: &mut Cx<'_, impl Io>) -> bool {
-        let opens = self.feed == Feed::Opening;
+        let opens = matches!(self.feed, Feed::Opening(_));
         if opens {
             self.feed = Feed::On;
             self.ask_owner(cx);

@@ -24,7 +24,7 @@ use crate::delivery::buffer::Run;
 use crate::delivery::{
     Checkpoint, Delivery, Gap, Limitation, Name, Position, Stamp, Stream, cursor,
 };
-use crate::gate::{Limit, Mode};
+use crate::gate::Limit;
 use crate::{MigrationId, NodeId, Token};
 use catch_up::{Askers, CatchUp, Feed};
 use evidence::Evidence;
@@ -213,7 +213,7 @@ impl Checkpoints {
     pub(super) fn async_masks(&self, out: &impl Io, exit: &Exit) -> Message {
         let wants_copies = match self.feed {
             Feed::Off => exit.has_guest && out.guest_hears_all(),
-            Feed::Opening | Feed::On => exit.has_guest || self.is_on(),
+            Feed::Opening(_) | Feed::On => exit.has_guest || self.is_on(),
         };
         Message::SetAsync(masks::masks(exit.version, wants_copies))
     }
@@ -455,8 +455,7 @@ impl Checkpoints {
     /// Takes in a checkpoint.
     pub(super) fn handle(&mut self, cx: &mut Cx<'_, impl Io>, checkpoint: Checkpoint) -> Due {
         let is_own = checkpoint.by == cx.out.me();
-        // It was sent after the masks.
-        if is_own && (self.is_recovering() || cx.gate.mode() == Mode::Buffer) {
+        if is_own && matches!(self.feed, Feed::Opening(first) if checkpoint.name.is_from(first)) {
             self.open_feed(cx);
         }
         if !self.is_on() || !self.has_feed() {
