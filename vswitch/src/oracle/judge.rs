@@ -292,6 +292,8 @@ impl Judge<'_> {
         let is_cause = |failure: &Failure| failure.span.overlaps(lately);
         match self.case.promise.mode {
             Mode::BestEffort if failed(&self.failures, lately).count() > 0 => Ok(()),
+            // The repeats of a gap must not use up the limit of a failure that comes at the same time.
+            _ if self.check_gap(life, Wrong::Repeated).is_ok() => Ok(()),
             Mode::AtLeastOnce if self.failures.iter().any(is_cause) => {
                 let cause = self.failures.iter_mut().find(|it| is_cause(it) && it.repeats_left > 0);
                 let Some(cause) = cause else {
