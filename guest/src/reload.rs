@@ -23,6 +23,8 @@ pub(crate) struct Reload {
     own: Option<Deletions>,
     /// That of the owner's guest, until it has had the time to finish.
     owners: Option<Deletions>,
+    /// Until when the guest is taken to answer packet-ins, although it is behind.
+    answers_until: Duration,
 }
 
 /// The deletions of a reload, and the time of its last write.
@@ -35,6 +37,9 @@ const MAX_DELETIONS: usize = 1_024;
 const MIN_FLOWS: usize = 2;
 /// A guest that answers an echo this long after its deletion has sent the flows that replace the deleted ones.
 const FINISHES_IN: Duration = Duration::from_secs(2);
+
+/// A flow that follows an answer within this time belongs to the next one.
+const BETWEEN_ANSWERS: Duration = Duration::from_millis(100);
 
 impl Reload {
     pub(crate) fn note_opening(&mut self, change: &Change<'_>) {
@@ -56,7 +61,9 @@ impl Reload {
         let adds = matches!(change, Change::Flow(flow) if change.is_put() && is_permanent(flow));
         let is_lasting = deletion.is_some() || self.knows_all && adds;
         self.begun.take_if(|(Deletions(_, at), _)| *at + FINISHES_IN <= now);
-        if deletion.is_some() || is_lasting && (is_behind || self.is_open() || self.begun.is_some())
+        let was_silent = is_behind && now >= self.answers_until;
+        if deletion.is_some()
+            || is_lasting && (was_silent || self.is_open() || self.begun.is_some())
         {
             let (deletions, added) = self.begun.get_or_insert_default();
             deletions.add(deletion, now);
@@ -71,8 +78,8 @@ impl Reload {
 
     /// Records that the guest answers a packet-in, which it does not do in the middle of a reload.
     /// Flows that it has only added were therefore late answers.
-    pub(crate) fn note_answer(&mut self) {
-        self.begun = None;
+    pub(crate) fn note_answer(&mut self, now: Duration) {
+        (self.begun, self.answers_until) = (None, now + BETWEEN_ANSWERS);
         self.own.take_if(|Deletions(deletions, _)| deletions.is_empty());
     }
 

@@ -36,6 +36,8 @@ pub struct Reconciler {
     tells_role: bool,
     /// Whether the switch had forgotten the generation id at the last look.
     forgot: bool,
+    /// The last election that was newer than the log. It counts as one failure, however many claims it makes stale.
+    newer: Option<GenerationId>,
 }
 
 /// What a switch has shown of how it keeps roles; it counts as able until it shows otherwise.
@@ -125,6 +127,7 @@ impl Reconciler {
             stuck_at: None,
             tells_role: true,
             forgot: false,
+            newer: None,
         }
     }
 
@@ -168,7 +171,13 @@ impl Reconciler {
             Event::Seen(role, generation) => self.handle_seen(role, generation, actions),
             Event::Refused => {
                 self.take_answer();
-                self.failures.add();
+                let is_explained =
+                    self.wanted.role().zip(self.newer).is_some_and(|((_, token), newer)| {
+                        GenerationId::from(token).is_older_than(newer)
+                    });
+                if !is_explained {
+                    self.failures.add();
+                }
                 if self.wanted != Wanted::HandsOff {
                     self.look(actions);
                 }
@@ -263,6 +272,7 @@ impl Reconciler {
         }
         let keeps = self.support.generations;
         if keeps && generation != GenerationId::UNDEFINED && newest.is_older_than(generation) {
+            self.newer = Some(generation);
             actions.push(Action::Newer(generation));
         } else if role != wanted || (forgotten && wanted != Role::Equal) {
             if self.failures.pause == 0 {

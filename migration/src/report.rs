@@ -244,6 +244,17 @@ impl Report {
         }
     }
 
+    /// Returns the time from the cut at `source` until the last release, in a migration that has lost a party. A source that has
+    /// given no account may have stopped at any time.
+    pub(crate) fn outage_us(&self, source: NodeId) -> Option<u64> {
+        self.at(source, What::Opened)?;
+        let cut = [Message::MarkerIn, Message::Taken, Message::RoleStatus]
+            .into_iter()
+            .find_map(|it| self.at(source, What::Got(it)));
+        let released = self.marks.iter().rfind(|mark| mark.what == What::Released)?.at_us;
+        Some(released.saturating_sub(cut.unwrap_or(released)))
+    }
+
     /// Returns how many messages of each kind were sent, the switch's answers counted where they arrived.
     pub fn messages(&self) -> Vec<(Message, u64)> {
         let mut counts = std::collections::BTreeMap::new();

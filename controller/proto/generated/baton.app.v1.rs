@@ -38,7 +38,7 @@ pub struct Hello {
     /// Whether one node is to give it the events of the whole cluster, as those of the switch 2^64 - 1.
     #[prost(bool, tag = "8")]
     pub has_cluster_copy: bool,
-    /// Whether it takes a large state as an empty Load and many Updates. Otherwise it must load all of it within apps.timeout_ms.
+    /// Whether it takes a large state as an empty Load and many Updates. Otherwise all of it comes with the first event.
     #[prost(bool, tag = "9")]
     pub takes_updates: bool,
 }

@@ -330,6 +330,9 @@ impl Io for Driver<'_> {
     }
 
     fn ask_app(&mut self, app: usize, input: baton_app::protocol::Input) {
+        if let baton_app::protocol::Input::Load { state, .. } = &input {
+            self.allow_loading(app, state);
+        }
         self.state.apps.push(app, input);
     }
 

@@ -191,7 +191,7 @@ impl Relay {
         // A guest that has hung also answers packet-ins that are forgotten here.
         let has_ingress = matches!(message, Message::PacketOut(it) if it.in_port <= PortNo::MAX);
         if is_copy || is_owed || has_ingress {
-            self.reload.note_answer();
+            self.reload.note_answer(host.now());
         }
         if is_copy || is_owed {
             self.note_progress(host.now(), is_copy);

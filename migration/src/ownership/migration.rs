@@ -98,11 +98,17 @@ impl Migration {
         let open_us = report.began_us(self.source).unwrap_or_default().saturating_sub(requested_us);
         // It would have missed its deadline, so the clocks differ: older releases do not follow the leader's.
         let is_credible = open_us / 1_000 <= self.deadline_ms;
-        Some(report.phases(self.source, self.winner?).opened_after(if is_credible {
+        let mut phases = report.phases(self.source, self.winner?).opened_after(if is_credible {
             open_us
         } else {
             0
-        }))
+        });
+        if self.token != self.reserved || self.keeper.is_none() {
+            phases.window_us = phases
+                .window_us
+                .max(report.outage_us(self.source).unwrap_or(phases.total_us).min(phases.total_us));
+        }
+        Some(phases)
     }
 
     /// Returns how many messages of each kind it has cost, those of the losers included.

@@ -200,6 +200,7 @@ impl LogView {
         let running = switch.and_then(|switch| switch.migration);
         let arrival = switch.and_then(|it| it.history.iter().rfind(|it| it.from != Some(it.to)));
         let last = state.migrations().last_key_value().map(|(&id, _)| id);
+        mark!(invitation_overtakes_dismissal, ours > last && !state.follows(me, dpid));
         let record = |id: MigrationId| state.migrations().get(&id).cloned();
         let up = state.nodes().iter().filter(|(_, node)| node.is_up());
         let candidates = state.migration_of(dpid).into_iter().flat_map(|moving| &moving.candidates);

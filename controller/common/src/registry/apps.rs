@@ -68,6 +68,8 @@ pub struct Slot {
     pub heard: AtomicU64,
     /// Whether its last message has said that a debugger holds it.
     pub is_stopped: AtomicBool,
+    /// The time that it still has for the large states that it has got in one piece. Its silence is no hang until then.
+    pub loading_ms: AtomicU64,
     pub(crate) events: AtomicU64,
     pub(crate) busy_us: AtomicU64,
     pub errors: AtomicU64,
@@ -175,6 +177,7 @@ impl Apps {
             }),
             heard: AtomicU64::new(0),
             is_stopped: AtomicBool::new(false),
+            loading_ms: AtomicU64::new(0),
             events: AtomicU64::new(0),
             busy_us: AtomicU64::new(0),
             errors: AtomicU64::new(0),

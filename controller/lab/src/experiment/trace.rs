@@ -67,7 +67,12 @@ impl Sheet {
             // pandas gives its index no name.
             let is_indexed =
                 row.len() > 1 && row[0].is_empty() && row.iter().skip(1).all(|it| !it.is_empty());
-            Some((named.or(is_indexed.then_some(0))?, row))
+            let index = row
+                .iter()
+                .position(|it| it == "index")
+                .filter(|_| is_wide)
+                .or(is_indexed.then_some(0));
+            Some((named.or(index)?, row))
         })?;
         let rows = Vec::from_iter(rows.filter(|row| !row.as_slice().is_empty() && *row != header));
         let shown = rows.iter().flatten().find_map(|cell| {
@@ -183,8 +188,13 @@ fn number(text: &str, mark: char) -> Option<f64> {
         .filter(|it: &f64| is_valid && it.is_finite())
 }
 
-/// Reads a time with its own unit, or `[hours:]minutes:seconds`.
+/// Reads a time with its own unit, or `[N days ][hours:]minutes:seconds`.
 fn moment(text: &str) -> Option<Duration> {
+    if let Some((days, rest)) = text.rsplit_once(" days ") {
+        return Duration::from_secs(86_400)
+            .checked_mul(days.parse().ok()?)?
+            .checked_add(moment(rest)?);
+    }
     let text = text.replace(',', ".");
     let seconds =
         text.split(':').try_fold(0.0, |sum, part| Some(sum * 60.0 + part.parse::<f64>().ok()?));
@@ -212,6 +222,7 @@ mod tests {
             "time_s, s1, s4\n0s, 1E2\n2500ms, , 1200.5",
             ",time,s1,s4\n0,2026-04-30 23:59:59,100,\n1,2026-05-01 00:00:01.500,,1200.5",
             ",s1,s4\n2026-05-01 12:00:00+02:00,100,\n2026-05-01T10:00:02.5Z,,1200.5",
+            ",index,s1,s4\n0,0 days 23:59:59,100,\n1,1 days 00:00:01.500000,,1200.5",
             "Unnamed: 0,Date,switch,rate\n0,2026/05/01,s1,100\n1,2026/05/01 00:00:02.5,s4,1200.5",
         ] {
             assert_eq!(rows(text), Ok(vec![(0, 0, 100.0), (2_500, 3, 1_200.5)]), "{text}");

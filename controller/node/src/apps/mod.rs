@@ -169,7 +169,11 @@ impl Watch {
             node.registry.nudge_all();
         }
         let heard = slot.heard.load(Ordering::Relaxed);
-        let is_silent = std::mem::replace(&mut self.heard, heard) == heard;
+        let spend =
+            |left_ms: u64| (left_ms > 0).then(|| left_ms.saturating_sub(ROUND.as_millis() as u64));
+        let is_loading =
+            slot.loading_ms.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend).is_ok();
+        let is_silent = std::mem::replace(&mut self.heard, heard) == heard && !is_loading;
         (self.silent_for, self.away_for) =
             (if is_silent { self.silent_for + ROUND } else { Duration::ZERO }, Duration::ZERO);
         if self.silent_for > node.config.apps.timeout {

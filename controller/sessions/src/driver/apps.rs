@@ -16,6 +16,11 @@ const TICK: Duration = Duration::from_millis(100);
 /// Timeouts after which an application that shows signs of life must have answered an event.
 const PATIENCE: u32 = 10;
 
+/// The keys, and the bytes, that a slow program loads in a second.
+const LOADS_PER_S: (usize, usize) = (20_000, 2 << 20);
+/// The most time that all loads together get.
+const MAX_LOADING_MS: u64 = 120_000;
+
 impl Driver<'_> {
     pub(crate) fn start_apps(&mut self, seat: &mut Seat<Forwarding>) {
         let apps = &self.io.node.registry.apps;
@@ -94,6 +99,14 @@ impl Driver<'_> {
         }
     }
 
+    /// Gives an application the time for a state that comes in one piece, in whole seconds.
+    pub(crate) fn allow_loading(&self, app: usize, state: &baton_app::State) {
+        let seconds = state.iter().len() / LOADS_PER_S.0 + state.bytes() / LOADS_PER_S.1;
+        let left_ms = &self.io.node.registry.apps.slots[app].loading_ms;
+        left_ms.fetch_add(1_000 * seconds as u64, Ordering::Relaxed);
+        left_ms.fetch_min(MAX_LOADING_MS, Ordering::Relaxed);
+    }
+
     /// Ends the connection of an application that leaves one event unanswered.
     pub(crate) fn tick_apps(&mut self, seat: &Seat<Forwarding>) {
         self.report_obstacle();
@@ -102,7 +115,9 @@ impl Driver<'_> {
             .awaited
             .filter(|(before, _)| Some(*before) == seat.awaited_reply())
             .filter(|((app, _), _)| {
-                !node.registry.apps.slots[*app].is_stopped.load(Ordering::Relaxed)
+                let slot = &node.registry.apps.slots[*app];
+                !slot.is_stopped.load(Ordering::Relaxed)
+                    && slot.loading_ms.load(Ordering::Relaxed) == 0
             })
             .map_or(0, |(_, ticks)| ticks + 1);
         apps.awaited = seat.awaited_reply().map(|question| (question, ticks));

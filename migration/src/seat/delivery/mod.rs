@@ -459,6 +459,7 @@ impl Checkpoints {
             self.open_feed(cx);
         }
         if !self.is_on() || !self.has_feed() {
+            mark!(checkpoint_of_an_earlier_feed_returns, is_own && self.feed != Feed::Off);
             self.copies.note_early_checkpoint(checkpoint.name);
             return Due::default();
         }

@@ -64,6 +64,7 @@ impl<A: App> Seat<A> {
             let event = self.note_divergence(out).unwrap_or(take_over);
             return self.drive(out, event);
         };
+        mark!(last_version_comes_before_the_state, self.app_state().is_some_and(|it| it.awaits()));
         self.order(out, Order::Cut);
         self.pace.count(copies.len() as u64);
         copies.into_iter().for_each(|copy| self.gate.hold(copy));

@@ -2,7 +2,7 @@
 
 use migration::delivery::Delivery::{AtLeastOnce, BestEffort, ExactlyOnce};
 use migration::ownership::Level;
-use migration::ownership::Protocol::{Direct, Erc, ErcCheckpoint, ErcE2sS2e};
+use migration::ownership::Protocol::{Direct, Erc, ErcE2sS2e};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use worlds::sim::Workload::{self, Answers, Apps, Guest};
 use worlds::sim::{self, Fault, Scenario, Tally};
@@ -39,27 +39,29 @@ cases! {
     new_standby_offers_again: 53_004_680, runs(usual(Answers));
     winner_has_seen_no_checkpoint: 123_022_615, runs(usual(Answers));
     new_standby_doubts_its_state: 80_063_188, runs(usual(Apps));
-    candidate_cannot_serve: 30_005_969, runs(crashes(Apps));
+    candidate_cannot_serve: 100_100_083, runs(weighted(everyday(Apps)));
     deposed_source_hands_over_positions: 3_108, runs(crashes(Apps));
     last_message_overtakes_last_checkpoint: 30_006_296, runs(crashes(Apps));
     owner_returns_before_it_is_replaced: 30_006_296, runs(crashes(Apps));
-    unfenced_owner_leaves_before_it_answers: 9, runs(crashes(Apps));
+    unfenced_owner_leaves_before_it_answers: 100_100_063, runs(weighted(everyday(Apps)));
     deposed_owner_sends_refused_answers_again: 8_010_610, runs(everyday(Apps));
     move_opens_during_take_over: 11_010_362, runs(everyday(Apps));
-    replay_replaces_refused_answers: 4_011_132, runs(everyday(Apps));
+    replay_replaces_refused_answers: 100_100_052, runs(weighted(everyday(Apps)));
     new_session_has_state_of_a_standby: 901_000_288,
         runs(Scenario { even_protocols: false, ..everyday(Apps) });
-    session_ends_in_a_replay: 910_101_097,
-        runs(Scenario { even_protocols: false, ..everyday(Apps) });
-    later_heir_has_asked_already: 930_302_258,
-        runs(Scenario { even_protocols: false, ..usual(Guest) });
-    owner_offers_unplaced_copies: 930_103_683,
-        runs(Scenario { even_protocols: false, ..everyday(Apps) });
+    session_ends_in_a_replay: 100_100_019, runs(weighted(everyday(Apps)));
+    later_heir_has_asked_already: 100_100_053, runs(weighted(everyday(Apps)));
+    owner_offers_unplaced_copies: 100_301_106, runs(weighted(crashes(Guest)));
     winner_without_copies_asks_again: 1,
         runs(Scenario { delivery: BestEffort, only: Some(Fault::PeerStreamLost), ..usual(Answers) });
     state_changes_while_it_loads: 1, runs(Scenario { delivery: ExactlyOnce, ..crashes(Apps) });
-    last_checkpoint_comes_with_backlog: 1,
-        runs(Scenario { protocol: Some(ErcCheckpoint), overload: true, ..usual(Apps) });
+    last_checkpoint_comes_with_backlog: 100_500_023,
+        runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) }));
+    last_version_comes_before_the_state: 35,
+        runs(weighted(Scenario { delivery: ExactlyOnce, ..everyday(Apps) }));
+    checkpoint_of_an_earlier_feed_returns: 6_027,
+        runs(weighted(Scenario { more_nodes: 2, ..crashes(Answers) }));
+    invitation_overtakes_dismissal: 6_290, runs(weighted(Scenario { more_nodes: 2, ..usual(Guest) }));
     doubted_answer_is_confirmed: 41_002_686, runs(usual(Guest));
     fresh_start_is_cut_short: 81_058_880, runs(Scenario { level: Level::FIFTH, ..usual(Guest) });
     fresh_start_spares_used_flows: 81_058_880, runs(usual(Guest));
@@ -74,7 +76,7 @@ cases! {
     guest_hangs_while_it_answers_copies: 193, runs(lost_sessions(Guest));
     former_owner_offers_after_its_guest: 275, runs(lost_sessions(Guest));
     unfenced_owner_loses_guest: 36, runs(lost_sessions(Guest));
-    node_stalls_while_guest_answers_copies: 31_002_778, runs(crashes(Guest));
+    node_stalls_while_guest_answers_copies: 100_300_026, runs(weighted(crashes(Guest)));
     source_has_new_session_and_guest: 31_002_778, runs(crashes(Guest));
     take_over_awaits_unlisted_node: 10_097_697, runs(crashes(Guest));
     winner_has_new_guest: 5_092_805, runs(crashes(Guest));
@@ -87,20 +89,20 @@ cases! {
     refused_answers_of_guest_are_abandoned: 5_022_497, runs(everyday(Guest));
     direct_move_leaves_only_refused_changes: 2_119, assert_same_history;
     unfenced_owner_loses_application: 3_066, assert_same_history;
-    copies_precede_first_position: 8_077_740, runs(everyday(Answers));
-    gate_holds_more_than_the_copies: 8_079_052, runs(everyday(Answers));
+    copies_precede_first_position: 100_202_208, runs(weighted(everyday(Answers)));
+    gate_holds_more_than_the_copies: 100_200_105, runs(weighted(everyday(Answers)));
     interrupted_owner_keeps_refused_answers: 2_100_676, runs(everyday(Answers));
-    owner_reads_of_another_master: 2_100_631, runs(everyday(Answers));
+    owner_reads_of_another_master: 100_200_240, runs(weighted(everyday(Answers)));
     winner_takes_position_of_refused_answers: 2_101_162, runs(everyday(Answers));
     candidate_asks_for_state: 1, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
     restarted_owner_lacks_state: 36, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
     master_asks_to_be_equal: 9_140_633, runs(Scenario { delivery: ExactlyOnce, ..everyday(Apps) });
     deposed_owner_rewinds: 3_030_112,
         runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
-    returning_owner_counts_versions_anew: 3_030_943,
-        runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
-    winner_applies_refused_changes: 9_031_723,
-        runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
+    returning_owner_counts_versions_anew: 100_400_005,
+        runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) }));
+    winner_applies_refused_changes: 100_400_272,
+        runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) }));
     new_standby_finds_none_in_step: 67,
         runs(Scenario { protocol: Some(Direct), ..everyday(Guest) });
     winner_has_new_session: 3, runs(Scenario { protocol: Some(Direct), ..everyday(Guest) });
@@ -123,8 +125,8 @@ cases! {
         runs(Scenario { everyday: true, delivery: ExactlyOnce, ..usual(Answers) });
     former_owner_is_asked_for_dropped_copies: 3_976,
         runs(Scenario { faults: 3, ..crashes(Answers) });
-    winner_loses_role_before_it_answers: 8_062_434,
-        runs(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) });
+    winner_loses_role_before_it_answers: 100_500_136,
+        runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) }));
     refused_answers_are_bundled_again: 6_160_478,
         runs(Scenario { delivery: ExactlyOnce, faults: 4, ..crashes(Answers) });
     source_offers_copies_after_refused_answers: 6_160_478,
@@ -195,6 +197,10 @@ fn assert_same_history(seed: u64) {
 
 fn usual(workload: Workload) -> Scenario {
     Scenario { workload, even_protocols: true, ..Scenario::default() }
+}
+
+fn weighted(scenario: Scenario) -> Scenario {
+    Scenario { even_protocols: false, ..scenario }
 }
 
 fn crashes(workload: Workload) -> Scenario {
