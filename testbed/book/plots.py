@@ -13,6 +13,7 @@ COLOURS: tuple[Colour, ...] = ("blue", "orange")
 
 def plots() -> dict[str, Canvas]:
     return {
+        "results-delays": bars("What hosts see of a migration, with 20 ms for each message", "longest added delay"),
         "results-protocols": bars("Median migration with 4 ms for each message", "time at 4 ms", "window at 4 ms"),
         "results-link-load": bars("Migration time under cross traffic", "ERC, mean", "ElastiCon, mean"),
         "results-races": bars("Migration time under bursts on the links", "mean", "99th percentile"),

@@ -15,7 +15,7 @@ from pathlib import Path
 import pandas as pd
 import random_files
 from gymnasium.utils.env_checker import check_env
-from windows import distant, loopback, reported, state
+from windows import distant, loopback, races, reported, state
 
 from tables import checked_summary
 
@@ -213,4 +213,4 @@ if __name__ == "__main__":
         os.chdir(home)
         for part, *value in (it.split("=") for it in sys.argv[1:]):
             parts = examples, simulated, papers, policies, learners, gym, agreement, drawn, failovers, idle, large
-            {it.__name__: it for it in (*parts, distant, loopback, state, reported)}[part](*value)
+            {it.__name__: it for it in (*parts, distant, loopback, state, reported, races)}[part](*value)

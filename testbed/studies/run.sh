@@ -3,9 +3,9 @@
 #
 # scenario(short, busy, host): simulated papers policies learners gym
 # scenario(long, alone, host): examples agreement failovers idle large
-# scenario(long, alone): distant loopback state reported
+# scenario(long, alone): distant loopback state reported races
 set -euo pipefail
 . "$(dirname "$0")/../common.sh"
 
-"$root/testbed/setup.sh" page
+"$root/testbed/setup.sh" page python
 "$root/target/page/bin/python" "$root/testbed/studies/check.py" "$@"

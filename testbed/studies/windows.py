@@ -28,6 +28,10 @@ def track(switch, packet):
     assert len(switch.state) == 1 + ENTRIES * min(done, 500)
     return PASS
 """
+NEAR = """
+def policy(cluster):
+    return {next(it for it in cluster.switches if it.owner == 1): [2, 3, 4, cluster.max_nodes]}
+"""
 
 
 def run(file: dict[str, object], *options: str, sync_ms: int = 0) -> tuple[pd.DataFrame, pd.DataFrame]:
@@ -91,3 +95,14 @@ def reported() -> None:
     for more in ({}, application(10) | {"warm_up": "2s"}):
         runs, _ = run(file | more)
         assert ((runs.pause_p50_ms - runs.delay_p50_ms).abs() <= (runs.delay_p50_ms / 5).clip(HOP_MS / 2)).all()
+
+
+def races() -> None:
+    """Of four candidates, one that is five times nearer wins nine races of ten. It is a standby of half of the switches at most."""
+    for nodes in (5, 9):
+        Path("near.py").write_text(NEAR)
+        delays = [{"delay": "15ms"}, {"from": f"node {nodes}", "delay": "3ms"}]
+        file = {"topology": "linear,12", "nodes": nodes, "first_owners": 1, "delays": delays, "duration": "13s"}
+        _, moves = run(file | application(0) | {"compare": {"policy": "near.py"}})
+        print(f"node {nodes} has won {(moves.winner == nodes).sum()} of {len(moves)} races")
+        assert len(moves) >= 10 and (moves.winner == nodes).mean() >= 0.9

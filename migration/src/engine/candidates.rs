@@ -3,7 +3,7 @@
 use super::{Action, Engine, PeerMessage, Side, Timer};
 use crate::gate::Order;
 use crate::ownership::{AbortReason, NodeId, Rule as Choice};
-use crate::protocol::{Fact, Probe};
+use crate::protocol::{Fact, Probe, Step};
 
 /// What the source knows of a candidate.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
@@ -68,6 +68,14 @@ impl Engine {
     }
 
     pub(super) fn hear_ready(&mut self, from: NodeId, score: u64, actions: &mut Vec<Action>) {
+        if self.side == Side::Heir
+            && from == self.target
+            && self.knows(Fact::Granted)
+            && !self.has_all()
+        {
+            mark!(heir_asks_new_session_of_keeper);
+            self.take(Step::TellCollect, actions);
+        }
         if self.side != Side::Source {
             return;
         }

@@ -103,6 +103,8 @@ impl HandOvers {
             State::Committed if migration.keeper == Some(me) => {
                 // It has held back since its session began anew, and has heard what a candidate that joined late has not.
                 if migration.token != migration.reserved && gate == Mode::Buffer {
+                    // The heir may have asked the earlier session.
+                    cx.tell(migration.winner?, id, Body::Ready { load: 0 });
                     return Some(Engine::source(terms, &migration.candidates));
                 }
                 // Its session ended in between, and with it what the winner may be waiting for.

@@ -62,6 +62,8 @@ cases! {
     checkpoint_of_an_earlier_feed_returns: 6_027,
         runs(weighted(Scenario { more_nodes: 2, ..crashes(Answers) }));
     invitation_overtakes_dismissal: 6_290, runs(weighted(Scenario { more_nodes: 2, ..usual(Guest) }));
+    heir_asks_new_session_of_keeper: 200_800_291,
+        runs(weighted(Scenario { overload: true, ..usual(Answers) }));
     doubted_answer_is_confirmed: 41_002_686, runs(usual(Guest));
     fresh_start_is_cut_short: 81_058_880, runs(Scenario { level: Level::FIFTH, ..usual(Guest) });
     fresh_start_spares_used_flows: 81_058_880, runs(usual(Guest));
