@@ -39,7 +39,7 @@ fn migration(state: State) -> Migration {
         state,
         actor: String::new(),
         reason: String::new(),
-        keeper: None,
+        keeper: Some(NodeId(1)),
         nonce: 0,
         deadline_ms: 0,
         started_at_ms: 0,
