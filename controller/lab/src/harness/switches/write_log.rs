@@ -28,7 +28,7 @@ pub struct WriteRecord {
 pub enum Act {
     /// Became master, or claimed to be again, with this generation id.
     Claimed(u64),
-    /// Changed flows, or had a packet sent that is no marker of a hand-over: those are a candidate's to send.
+    /// Changed flows, or had a packet sent that is neither a marker nor an empty checkpoint: those are a candidate's to send.
     Wrote,
     /// The switch itself has restarted: it knows of no claim any more.
     Restarted,
@@ -42,7 +42,7 @@ impl WriteLog {
     pub(super) fn note(&mut self, at: Duration, by: u64, change: &Change) {
         let what = match change {
             Change::Role(Role::Master, generation) => Act::Claimed(generation.0),
-            Change::PacketOut(data) if is_marker(data) => return,
+            Change::PacketOut(data) if is_marker(data) || is_empty_checkpoint(data) => return,
             Change::Role(..) => return,
             Change::PacketOut(_) | Change::FlowMod(_) => Act::Wrote,
         };
@@ -68,6 +68,11 @@ impl WriteLog {
     }
 }
 
+/// Returns whether a packet is a checkpoint that confirms no answer and carries no change. It only names a place in the stream.
+fn is_empty_checkpoint(packet: &[u8]) -> bool {
+    packet.get(12..20) == Some(b"\x88\xb5BATON\x01") && packet.get(32..) == Some(&[0; 28])
+}
+
 /// The oldest are forgotten.
 const MAX_RECORDS: usize = 1 << 17;
 
@@ -75,7 +80,27 @@ const MAX_RECORDS: usize = 1 << 17;
 mod tests {
     use super::*;
     use bytes::Bytes;
-    use openflow::GenerationId;
+    use migration::delivery::{Checkpoint, Name, Position};
+    use openflow::{GenerationId, Message};
+
+    #[test]
+    fn a_checkpoint_is_a_write_if_it_confirms_or_carries_anything() {
+        let writes = |message| {
+            let Message::PacketOut(packet) = message else { panic!("{message:?}") };
+            let mut write_log = WriteLog::default();
+            write_log.note(Duration::ZERO, 2, &Change::PacketOut(packet.data));
+            write_log.records().len()
+        };
+        let name = Name::from(9);
+        let empty = Checkpoint { by: balance::NodeId(2), name, is_bundled: false, answered: None };
+        assert_eq!(writes(empty.packet_out()), 0);
+        assert_eq!(writes(empty.carrying(&[0])), 1);
+        assert_eq!(writes(Checkpoint { is_bundled: true, ..empty }.packet_out()), 1);
+        assert_eq!(
+            writes(Checkpoint { answered: Some(Position::at(name)), ..empty }.packet_out()),
+            1
+        );
+    }
 
     #[test]
     fn a_run_of_writes_is_one_record_and_a_marker_is_none() {
