@@ -135,6 +135,13 @@ impl HandOvers {
                     && (!readiness.has_small_state
                         || uninvited.any(|node| cx.view.log.late.contains(&node)))
             }
+            // Without a quorum, the source has no lease either, and cannot send its last checkpoint.
+            Timer::Forward
+                if self.party().is_some_and(|it| self.awaits_last(it.engine.id()))
+                    && !cx.out.has_lease() =>
+            {
+                true
+            }
             Timer::Forward => readiness.is_loading && self.is_waiting_target(),
             Timer::Poll | Timer::Proposal | Timer::Claim => false,
         };
