@@ -103,7 +103,7 @@ cases! {
         runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
     returning_owner_counts_versions_anew: 100_400_005,
         runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) }));
-    winner_applies_refused_changes: 100_400_272,
+    winner_applies_refused_changes: 100_401_814,
         runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) }));
     new_standby_finds_none_in_step: 67,
         runs(Scenario { protocol: Some(Direct), ..everyday(Guest) });
