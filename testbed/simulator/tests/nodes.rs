@@ -69,7 +69,7 @@ fn runs_issue_every_command_of_the_log() {
         ("overload", 3),
         ("tickets", 1),
         ("remove", 1),
-        ("broken-move", 4),
+        ("broken-move", 1),
         ("blackout,tickets", 10),
         ("stall", 1),
         ("stall", 2),
