@@ -41,9 +41,17 @@ async fn counts(lab: &Lab) -> (u64, u64) {
 
 async fn move_in_every_way(lab: &Lab) {
     let switch = &lab.switches[0];
-    for protocol in
-        ["erc", "erc-early", "erc-precopy", "direct", "elasticon", "erc-checkpoint", "race", "race"]
-    {
+    for protocol in [
+        "erc",
+        "erc-early",
+        "erc-precopy",
+        "direct",
+        "elasticon",
+        "erc-checkpoint",
+        "race",
+        "race",
+        "race",
+    ] {
         switch.answers(20).await.unwrap();
         let next = lab.another(lab.owner(switch).await.unwrap());
         let (one, both) = (next.to_string(), format!("{next},{}", lab.another(next)));

@@ -67,6 +67,12 @@ fn alone_and_raced(
     })
 }
 
+/// Returns the time of a move to a standby. A candidate of a race needs no longer, although it is none.
+fn move_to_standby(handicap: Handicap) -> Duration {
+    let (standby, _) = pairs(5)[0];
+    cluster(5, &[(standby, handicap)]).race(&[standby], Protocol::Erc, Rule::First).unwrap().0
+}
+
 fn assert_loser_costs_nothing(nodes: u64, protocol: Protocol, rule: Rule) {
     for (winner, loser) in pairs(nodes) {
         for (won, lost) in [(NEAR, FAR), (NEAR, FROZEN), (NEAR, OVERLOADED), (BUSY, OVERLOADED)] {
@@ -147,6 +153,7 @@ fn a_frozen_standby_does_not_end_the_race_of_a_very_distant_node() {
     let both = [(other, Handicap(450, 0)), (standby, FROZEN)];
     let [alone, raced] = alone_and_raced(5, both, Protocol::Erc, Rule::First);
     assert!(raced < alone, "{raced:?} against {alone:?}");
+    assert_eq!(raced, move_to_standby(both[0].1));
 }
 
 #[test]
@@ -173,4 +180,5 @@ fn an_overloaded_standby_also_loses_where_all_nodes_are_far_apart() {
     let both = [(other, Handicap(40, 0)), (standby, Handicap(40, OVERLOADED.1))];
     let [alone, raced] = alone_and_raced(5, both, Protocol::Erc, Rule::First);
     assert!(raced < alone, "{raced:?} against {alone:?}");
+    assert_eq!(raced, move_to_standby(both[0].1));
 }
