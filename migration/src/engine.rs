@@ -291,6 +291,9 @@ impl Engine {
             Event::Overflow => self.give_up(AbortReason::Overflow(self.me), actions),
             Event::InStep(node) => self.invite(node, actions),
             Event::Diverged => self.give_back(actions),
+            Event::PeerLost(node) if self.side == Side::Source => {
+                self.lose_candidate(node, actions)
+            }
             Event::PeerLost(node) => self.lose_peer(node, actions),
         }
     }
@@ -314,7 +317,9 @@ impl Engine {
             // The driver takes the packet-ins, and nobody waits for them.
             PeerMessage::Earlier => {}
             PeerMessage::Collect => self.hear_collect(from, actions),
-            PeerMessage::Refuse(reason) => self.hear_refusal(from, reason, actions),
+            PeerMessage::Refuse(reason) => {
+                self.rule_out(from, AbortReason::Refused(from, reason), actions)
+            }
         }
     }
 

@@ -88,7 +88,16 @@ impl Engine {
         }
     }
 
-    pub(super) fn hear_refusal(&mut self, from: NodeId, reason: String, actions: &mut Vec<Action>) {
+    /// Packet-ins wait from a candidate's marker on, so the source does not wait for a score that is lost.
+    pub(super) fn lose_candidate(&mut self, node: NodeId, actions: &mut Vec<Action>) {
+        let lacks_score = |c: &Candidate| c.node == node && c.marked && !self.has_answered(c);
+        if self.candidates.iter().any(lacks_score) {
+            mark!(score_of_candidate_is_lost);
+            self.rule_out(node, AbortReason::NoAnswer, actions);
+        }
+    }
+
+    pub(super) fn rule_out(&mut self, from: NodeId, why: AbortReason, actions: &mut Vec<Action>) {
         if self.side != Side::Source {
             return;
         }
@@ -96,7 +105,7 @@ impl Engine {
             candidate.out = true;
         }
         if self.candidates.iter().all(|c| c.out) {
-            self.give_up(AbortReason::Refused(from, reason), actions);
+            self.give_up(why, actions);
         } else if self.all_have_answered() {
             self.choose(actions);
         }

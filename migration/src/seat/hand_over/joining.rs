@@ -137,9 +137,9 @@ impl HandOvers {
             }
             // Without a quorum, the source has no lease either, and cannot send its last checkpoint.
             Timer::Forward
-                if self.party().is_some_and(|it| self.awaits_last(it.engine.id()))
-                    && !cx.out.has_lease() =>
+                if !cx.out.has_lease() && self.id().is_some_and(|id| self.awaits_last(id)) =>
             {
+                mark!(target_without_lease_awaits_last_checkpoint);
                 true
             }
             Timer::Forward => readiness.is_loading && self.is_waiting_target(),
