@@ -36,13 +36,15 @@ const SETTLES_IN: Micros = 500_000;
 const REPORTED_WITHIN: Micros = 4_000_000;
 
 impl GuestDelivery {
-    pub(super) fn judge(&self, case: &Case, history: &History) -> Vec<Violation> {
+    /// Takes the faults of `all` nodes, because a former owner with late answers may be no standby.
+    pub(super) fn judge(&self, all: &Case, history: &History) -> Vec<Violation> {
+        let case = &all.clone().of_holders(history);
         let mut found = BTreeMap::<Wrong, Vec<u64>>::new();
         let repeats = self.charge_repeats(case, history, &mut found);
         for Violation { wrong, packets } in case.judge(&self.rebuild(history, repeats)) {
             for number in packets {
                 let wrong = match history.get(number).and_then(|packet| packet.first) {
-                    None => self.judge_loss(case, number, wrong),
+                    None => self.judge_loss(all, number, wrong),
                     // "Later ones are forwarded, and can follow those of the new guest."
                     Some(first) if wrong == Wrong::OutOfOrder && self.is_late(number, first) => {
                         None

@@ -242,7 +242,10 @@ impl World {
     fn judge_delivery(&mut self, switch: usize) {
         let (case, history) = (self.case(switch), &self.switches[switch].ledger.history);
         let violations = match self.scenario.workload {
-            Workload::Guest => self.switches[switch].guests.delivery.judge(&case, history),
+            Workload::Guest => {
+                let faults = self.switches[switch].ledger.faults.clone();
+                self.switches[switch].guests.delivery.judge(&Case { faults, ..case }, history)
+            }
             _ => case.judge(history),
         };
         for violation in violations {
