@@ -65,6 +65,11 @@ impl Table {
         self.source.iter().any(|rule| rule.steps.contains(&Step::TellLast))
     }
 
+    /// Returns whether the source goes on answering after the commit. It must be `MASTER`, so that the claim of an heir stops it.
+    pub(crate) fn commits_before_cut(&self) -> bool {
+        self.source.iter().any(|rule| rule.steps.contains(&Step::Learn(Fact::Copying)))
+    }
+
     /// Returns whether a source with so many candidates commits before any has answered. They cannot decline then.
     pub(crate) fn commits_unasked(&self, candidates: usize) -> bool {
         self.probe == Probe::None

@@ -29,6 +29,8 @@ pub(super) struct Roles {
 
 /// What the other parts must follow.
 pub(super) enum Change {
+    /// An owner that answers already has the role which its migration needs.
+    MayJoin,
     /// This node answers for the switch from now on.
     Answers,
     /// The switch has restarted, and has lost all that it was told.
@@ -132,7 +134,7 @@ impl Roles {
         let awaits_move = cx.gate.mode() == Mode::Shadow && cx.gate.marker_waits();
         mark!(owner_gets_role_behind_early_marker, owns && awaits_move);
         if !owns || awaits_move || cx.gate.is_open() || cx.gate.is_suspended() {
-            return None;
+            return (owns && log.running.is_some()).then_some(Change::MayJoin);
         }
         cx.out.look_at_clock();
         let after = self.claimed_at.take().map(|at| cx.out.now().saturating_sub(at));

@@ -209,6 +209,9 @@ impl LogView {
             .migration_of(dpid)
             .is_some_and(|moving| moving.winner.is_some() && moving.source != me)
             && !state.next_standbys_of(dpid).contains(&me);
+        let needs_master = state.migration_of(dpid).is_some_and(|it| {
+            it.source == me && it.winner.is_none() && it.protocol.table().commits_before_cut()
+        });
         Self {
             level: state.level(),
             owner,
@@ -219,7 +222,7 @@ impl LogView {
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
             owned_since: arrival.map(|it| it.token).unwrap_or_default(),
-            is_equal: state.is_equal(me, dpid),
+            is_equal: state.is_equal(me, dpid) && !needs_master,
             followers: up.map(|(id, _)| *id).filter(|node| state.follows(*node, dpid)).collect(),
             standbys: switch.map(|switch| switch.standbys.clone()).unwrap_or_default(),
             // An invitation may overtake the entry that has dismissed this node.

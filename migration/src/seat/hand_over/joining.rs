@@ -67,6 +67,14 @@ impl HandOvers {
                     cx.out.propose(Op::Abort { id, reason });
                     return None;
                 }
+                let status = &cx.view.status;
+                if status.role == Role::Equal
+                    && status.guarantees.roles
+                    && terms.protocol.table().commits_before_cut()
+                {
+                    mark!(equal_source_becomes_master_first);
+                    return None;
+                }
                 // A source that is not settled as the one that answers has nothing to hand over: it joins once it is.
                 if gate == Mode::Process || (gate == Mode::Shadow && cx.gate.marker_waits()) {
                     // Where candidates begin, each waits for itself.

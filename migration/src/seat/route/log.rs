@@ -91,6 +91,7 @@ impl<A: App> Seat<A> {
                     // A migration that opened meanwhile waits for this.
                     self.join_running(out);
                 }
+                Some(Change::MayJoin) => self.join_running(out),
                 Some(Change::Restarted) => {
                     out.send(&self.delivery.async_masks(out, &self.exit));
                     self.forget_tables(out);
