@@ -162,15 +162,26 @@ impl Party {
     /// Takes over what another party has handed over, now that all of it has come; returns the packet-ins. What is
     /// told again, because this party was slow to hear it, counts once.
     pub(super) fn take_over(&mut self, account: Account, mut backlog: Vec<Run>) -> Vec<Run> {
-        let (kept, mut commands) = (std::mem::take(&mut self.kept), Vec::new());
+        backlog.extend(self.take_kept());
         if self.engine.has_all() {
             return Vec::new();
         }
         self.take_account(account);
+        self.cut_of_source.get_or_insert_default();
+        backlog
+    }
+
+    /// Takes over the refused answers among what the source has kept; returns the packet-ins.
+    pub(super) fn take_kept(&mut self) -> Vec<Run> {
+        let (kept, mut commands, mut packets) =
+            (std::mem::take(&mut self.kept), Vec::new(), Vec::new());
+        if self.engine.has_all() {
+            return Vec::new();
+        }
         self.has_rest = !kept.is_empty();
         for message in kept {
             match message {
-                Message::PacketIn(packet) => backlog.push(Run::owning(packet, None)),
+                Message::PacketIn(packet) => packets.push(Run::owning(packet, None)),
                 command => commands.push(command),
             }
         }
@@ -181,8 +192,7 @@ impl Party {
             }
             self.refused.extend(commands);
         }
-        self.cut_of_source.get_or_insert_default();
-        backlog
+        packets
     }
 
     pub(super) fn has_rest(&self) -> bool {

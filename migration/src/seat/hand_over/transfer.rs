@@ -74,7 +74,11 @@ impl HandOvers {
             }
             Body::Heartbeat(_) => None,
             Body::Taken => Some(PeerMessage::Taken),
-            Body::Nothing => Some(PeerMessage::Nothing),
+            Body::Nothing => {
+                mark!(source_without_cut_leaves_refused_answers, !party.kept.is_empty());
+                party.take_kept();
+                Some(PeerMessage::Nothing)
+            }
             Body::Collect => Some(PeerMessage::Collect),
             Body::Kept(frames) => {
                 party.kept.extend(decode(cx.out, id, frames));
@@ -170,7 +174,11 @@ impl HandOvers {
                 peer.send_changes(party, app);
                 peer.send_backlog(party, cut, false)
             }
-            PeerMessage::Nothing => Body::Nothing,
+            // The source's copies begin after these answers, and the winner may find no others.
+            PeerMessage::Nothing => {
+                peer.send_frames(party.refused.iter().cloned(), Body::Kept);
+                Body::Nothing
+            }
             PeerMessage::Collect => Body::Collect,
             PeerMessage::Rest => {
                 peer.send_state(party, app);

@@ -49,6 +49,7 @@ cases! {
     replay_replaces_refused_answers: 100_100_052, runs(weighted(everyday(Apps)));
     new_session_has_state_of_a_standby: 901_000_288, runs(weighted(everyday(Apps)));
     equal_source_becomes_master_first: 400_401_106, runs(weighted(usual(Answers)));
+    source_without_cut_leaves_refused_answers: 500_103_697, runs(weighted(usual(Answers)));
     score_of_candidate_is_lost: 300_127_235, runs(weighted(usual(Answers)));
     target_without_lease_awaits_last_checkpoint: 300_103_159, runs(weighted(usual(Answers)));
     session_ends_in_a_replay: 100_100_019, runs(weighted(everyday(Apps)));
