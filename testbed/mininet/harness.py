@@ -250,6 +250,11 @@ def switch_process():
     return int(Path("/run/openvswitch/ovs-vswitchd.pid").read_text())
 
 
+def switch_seconds() -> float:
+    """Returns the processor time of Open vSwitch, as clock_getcpuclockid(3) does."""
+    return time.clock_gettime(~switch_process() << 3 | 2)
+
+
 def vsctl(*arguments):
     return subprocess.check_output(["ovs-vsctl", "-t", "10", *arguments], text=True).strip()
 

@@ -235,8 +235,12 @@ impl Io for Driver<'_> {
 
     fn set_timer(&mut self, timer: Timer, after: Duration) {
         use migration::engine::Timer::{Answer, Forward, Proposal};
-        // These wait for the log, here and at another node.
         let after = match timer {
+            Timer::Look | Timer::Tick => {
+                let (timer, clock) = (timers::Timer::Seat(timer), &self.io.node.clock);
+                return self.io.timers.set_routine(timer, after, self.state.dpid, clock);
+            }
+            // These wait for the log, here and at another node.
             Timer::Early | Timer::Engine(Answer | Forward | Proposal) => {
                 after + 2 * self.io.node.log.consensus.worst_delays().commit()
             }

@@ -1,8 +1,9 @@
 //! Named timers of one session.
 
-use baton_common::clock::aligned;
+use baton_common::clock::{Clock, aligned};
+use openflow::Dpid;
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -22,18 +23,17 @@ pub(crate) enum Timer {
     Owner,
 }
 
-/// The window in which each timer may fire. Setting a timer again moves it.
+/// When each timer fires. Setting a timer again moves it.
 #[derive(Debug, Default)]
-pub(crate) struct Timers(BTreeMap<Timer, RangeInclusive<Instant>>);
+pub(crate) struct Timers(BTreeMap<Timer, Instant>);
 
 /// Timers of this length or more may be late by [`SLACK`], so that a thread wakes once for those of many sessions.
 const COARSE: Duration = Duration::from_secs(1);
 const SLACK: Duration = Duration::from_millis(100);
-/// How long the routine role check waits for another timer, so that an idle session wakes once for both. Two checks must
-/// take less than 5 s: a switch that hears nothing for so long sends an echo request.
-const LEEWAY: Duration = Duration::from_millis(300);
-/// How long the rare tick of a standby waits for a role check.
-const STANDBY_LEEWAY: Duration = Duration::from_secs(1);
+/// What a second is to routine work. Four rounds must take less than 5 s: a switch that hears nothing for so long sends an echo request.
+const ROUND: Duration = COARSE.saturating_add(SLACK);
+/// So many switches with consecutive datapath ids begin their rounds together. More would delay the packet-ins behind them.
+const TOGETHER: u64 = 64;
 
 impl Timers {
     pub(crate) fn set(&mut self, timer: Timer, after: Duration) {
@@ -43,12 +43,19 @@ impl Timers {
         } else {
             aligned(due.into_std(), SLACK).into()
         };
-        let leeway = match timer {
-            Timer::Seat(migration::seat::Timer::Look) if after >= COARSE => LEEWAY,
-            Timer::Seat(migration::seat::Timer::Tick) if after > 2 * COARSE => STANDBY_LEEWAY,
-            _ => Duration::ZERO,
-        };
-        self.0.insert(timer, due..=due + leeway);
+        self.0.insert(timer, due);
+    }
+
+    /// Sets a timer of routine work, which fires when a round begins.
+    ///
+    /// The rounds follow the time of day, so they are the same at all nodes. In user space, Open vSwitch polls every port of every
+    /// bridge whenever it wakes, so messages that come together cost it far less.
+    pub(crate) fn set_routine(&mut self, timer: Timer, after: Duration, dpid: Dpid, clock: &Clock) {
+        if after < COARSE {
+            return self.set(timer, after);
+        }
+        let after = until_round(after, dpid, clock.unix_us());
+        self.0.insert(timer, Instant::now() + after);
     }
 
     pub(crate) fn clear(&mut self, timer: Timer) {
@@ -57,34 +64,39 @@ impl Timers {
 
     /// Returns the earliest deadline.
     pub(crate) fn next(&self) -> Option<Instant> {
-        self.0.values().map(|span| *span.end()).min()
+        self.0.values().copied().min()
     }
 
     /// Removes one timer that has expired by `now`.
     pub(crate) fn expired(&mut self, now: Instant) -> Option<Timer> {
-        let timer =
-            self.0.iter().find(|(_, span)| *span.start() <= now).map(|(timer, _)| *timer)?;
+        let timer = self.0.iter().find(|(_, due)| **due <= now).map(|(timer, _)| *timer)?;
         self.0.remove(&timer);
         Some(timer)
     }
 }
 
+/// Returns the time until as many rounds have begun as `after` has seconds.
+fn until_round(after: Duration, dpid: Dpid, unix_us: u64) -> Duration {
+    let shift_us = u128::from(dpid.0 / TOGETHER) * SLACK.as_micros();
+    let past_us = (u128::from(unix_us) + shift_us) % ROUND.as_micros();
+    ROUND * after.as_secs() as u32 - Duration::from_micros(past_us as u64)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeSet;
 
     #[test]
-    fn only_routine_timers_wait_for_another_timer() {
-        let look = Timer::Seat(migration::seat::Timer::Look);
-        let tick = Timer::Seat(migration::seat::Timer::Tick);
-        for (timer, after, together) in
-            [(look, COARSE, 2), (look, COARSE / 2, 1), (tick, 4 * COARSE, 2), (tick, COARSE, 1)]
-        {
-            let mut timers = Timers::default();
-            timers.set(timer, after);
-            timers.set(Timer::Guest, after + SLACK * 2);
-            let woken = timers.next().unwrap();
-            assert_eq!(std::iter::from_fn(|| timers.expired(woken)).count(), together);
-        }
+    fn the_routine_of_a_few_switches_is_together_and_that_of_many_is_spread() {
+        let phase_us = |number: u64| {
+            let (unix_us, after) = (number * 7_654_321, COARSE * (1 << (number % 3)));
+            let wait = until_round(after, Dpid(number), unix_us);
+            assert!(after - COARSE < wait && wait <= after + after / 10, "{wait:?} for {after:?}");
+            (u128::from(unix_us) + wait.as_micros()) % ROUND.as_micros()
+        };
+        let phases =
+            [60, 200, 2_000].map(|count| BTreeSet::from_iter((1..=count).map(phase_us)).len());
+        assert_eq!(phases, [1, 4, 11]);
     }
 }
