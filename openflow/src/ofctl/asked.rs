@@ -149,7 +149,8 @@ impl Asked {
             self.places.iter().map(|(place, bits)| (*place, bits.mask)).collect();
         let mut fields = Vec::new();
         let mut implies_ethernet = false;
-        for field in &FIELDS {
+        let options = (!self.options.is_empty()).then_some(&Place::ErspanIdx);
+        for field in FieldInfo::at(self.places.keys().chain(options)) {
             let asked = self.field(field);
             if field.place == Place::ErspanIdx {
                 fields.extend(self.tunnel_options());
@@ -212,11 +213,12 @@ impl From<&Match> for Asked {
 
 /// Returns the field of a message that asks for this.
 fn oxm(field: &FieldInfo, asked: Bits) -> Option<Field> {
-    let octets = |number: u128| number.to_be_bytes()[16 - usize::from(field.bytes)..].to_vec();
+    let (start, value, mask) =
+        (16 - usize::from(field.bytes), asked.value.to_be_bytes(), asked.mask.to_be_bytes());
     // Open vSwitch has more bits of these than it defines.
     let is_open = matches!(field.style, Style::CtState | Style::TunFlags);
-    let mask = (asked.mask != field.matched_bits() || is_open).then(|| octets(asked.mask));
-    Field::raw(field.oxm()?, &octets(asked.value), mask.as_deref())
+    let mask = (asked.mask != field.matched_bits() || is_open).then(|| &mask[start..]);
+    Field::raw(field.oxm()?, &value[start..], mask)
 }
 
 /// The bit of a VLAN tag that says that there is one.

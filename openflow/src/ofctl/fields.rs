@@ -202,6 +202,16 @@ impl FieldInfo {
         BY_HEADER_NAME.get(number).copied().or_else(|| FieldInfo::named(name))
     }
 
+    /// Returns the fields of messages at these places, in the order of a match.
+    pub(super) fn at<'p>(
+        places: impl Iterator<Item = &'p Place>,
+    ) -> impl Iterator<Item = &'static FieldInfo> {
+        let mut indices: Vec<_> = places.filter_map(|it| BY_PLACE.get(it)).flatten().collect();
+        indices.sort_unstable();
+        indices.dedup();
+        indices.into_iter().map(|index| &FIELDS[*index])
+    }
+
     /// Returns the field with this number.
     pub(super) fn numbered(id: FieldId) -> Option<&'static FieldInfo> {
         BY_ID.get(&id).copied()
@@ -252,6 +262,11 @@ static BY_NAME: LazyLock<BTreeMap<&'static str, &'static FieldInfo>> = LazyLock:
 
 static BY_HEADER_NAME: LazyLock<BTreeMap<&'static str, &'static FieldInfo>> = LazyLock::new(|| {
     all().flat_map(|field| field.headers.iter().map(move |(name, _)| (*name, field))).collect()
+});
+
+static BY_PLACE: LazyLock<BTreeMap<Place, Vec<usize>>> = LazyLock::new(|| {
+    let indices = |place| (0..FIELDS.len()).filter(|it| FIELDS[*it].place == place).collect();
+    FIELDS.iter().map(|field| (field.place, indices(field.place))).collect()
 });
 
 static BY_ID: LazyLock<BTreeMap<FieldId, &'static FieldInfo>> = LazyLock::new(|| {

@@ -60,7 +60,7 @@ fn split_command(text: Piece<'_>) -> (FlowModCommand, Piece<'_>) {
 
 /// Splits the text at `actions=`.
 fn split_actions(text: Piece<'_>) -> Option<(Piece<'_>, Piece<'_>)> {
-    let (before, actions) = text.split_at(text.text().find("action")?);
+    let (before, actions) = text.split_once("action")?;
     Some((before, actions.split_once("=")?.1))
 }
 

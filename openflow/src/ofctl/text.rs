@@ -37,8 +37,14 @@ impl<'t> Piece<'t> {
 
     /// Returns what stands before and behind the first `separator`.
     pub(super) fn split_once(self, separator: &str) -> Option<(Self, Self)> {
-        let (before, behind) = self.split_at(self.text.find(separator)?);
+        let (before, behind) = self.split_at(self.find(separator)?);
         Some((before, behind.split_at(separator.len()).1))
+    }
+
+    /// Does what [`str::find`] does, which takes longer to prepare than a short text takes to search.
+    fn find(self, word: &str) -> Option<usize> {
+        let word = word.as_bytes();
+        self.text.as_bytes().windows(word.len()).position(|it| it[0] == word[0] && it == word)
     }
 
     /// Returns the piece without space around it.
