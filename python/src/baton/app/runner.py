@@ -65,7 +65,7 @@ class Runner:
                 answer.busy_us = (now - began) // 1_000
                 yield answer
                 answer, began = pb.FromApp(), now
-            kind = it.WhichOneof("kind")
+            kind, number = it.WhichOneof("kind"), it.number
             if kind == "work":
                 self._begin(partial(self._work, it))
             elif kind == "update":
@@ -74,8 +74,10 @@ class Runner:
                 self._update(it, answer)
                 yield answer
                 answer, began = pb.FromApp(), time.perf_counter_ns()
-            elif it.number:
-                self._transact(it, kind, answer.replies.add(dpid=it.dpid, number=it.number))
+            elif number:
+                reply = answer.replies.add()
+                reply.number = number
+                self._transact(it, kind, reply)
             elif kind == "load":
                 self._switches[it.dpid] = Switch(it.dpid, it.load, self._shared)
             elif kind == "shared":
@@ -120,7 +122,8 @@ class Runner:
 
     def _transact(self, event: pb.Input, kind: str | None, reply: pb.Reply) -> None:
         switch = self._switches[event.dpid]
-        switch._reply, switch.time, switch.state._encode = reply, event.unix_ms / 1_000, self._shared.encode
+        reply.dpid = switch.dpid
+        switch._commands, switch.time, switch.state._encode = reply.commands, event.unix_ms / 1_000, self._shared.encode
         try:
             if kind == "packet":
                 handler, packet = self._app.handlers.get(kind), event.packet
@@ -137,7 +140,7 @@ class Runner:
             if kind == "gained":
                 switch._version = self._app.version
         finally:
-            switch._reply = self._shared.rewound = None
+            switch._commands = self._shared.rewound = None
 
     def _handle(self, switch: Switch, event: pb.Input, kind: str) -> None:
         handler = self._handler(switch.dpid, kind)

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, MutableMapping
 from typing import TYPE_CHECKING, Any
 
+from msgspec import json
+
 from .places import caller
-from .values import IMMUTABLE, decode, encode
+from .values import IMMUTABLE, PLAIN, decode, encode
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -47,10 +49,16 @@ class State(MutableMapping[str, Any]):
 
     def get(self, key: str, default: object = None) -> Any:
         """Returns a value, or else `default`."""
-        return self[key] if key in self._items else default
+        stored = self._items.get(key)
+        if stored is None:
+            return default
+        # Only an array or an object can be changed in place, or have a tag.
+        return self[key] if stored[:1] in (b"[", b"{") or key in self._lent else json.decode(stored)
 
     def __setitem__(self, key: str, value: object) -> None:
         """Sets a value."""
+        if type(value) in PLAIN and key not in self._lent and self._items.get(key) == json.encode(value):
+            return
         self._store(key, value)
         if type(value) not in IMMUTABLE or key in self._lent:
             self._lent[key] = value, caller()

@@ -15,6 +15,8 @@ from .view import Host, Link, Port
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
+    from google.protobuf.internal.containers import RepeatedCompositeFieldContainer
+
 # The datapath id of the copy for the whole cluster.
 CLUSTER = 2**64 - 1
 
@@ -111,7 +113,7 @@ class Switch(Commands):
         self.time = 0.0
         self._version = load.version
         self._shared = shared
-        self._reply: pb.Reply | None = None
+        self._commands: RepeatedCompositeFieldContainer[pb.Command] | None = None
         self._note_ports(load.ports)
 
     def __repr__(self) -> str:
@@ -170,9 +172,9 @@ class Switch(Commands):
         self._add(set=pb.Set(key=key, value=text, expects=self.cluster.revision(key)))
 
     def _command(self) -> pb.Command:
-        if self._reply is None:
+        if self._commands is None:
             raise RuntimeError("a switch takes commands only during its own event; next: switch.at(dpid)")
-        return self._reply.commands.add()
+        return self._commands.add()
 
     def _note_ports(self, ports: Iterable[pb.Port]) -> None:
         self.ports.update({it.number: Port(it.number, it.name, it.is_up, it.speed_kbps, it.mac) for it in ports})
