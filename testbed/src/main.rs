@@ -3,7 +3,7 @@
 use clap::{Parser, Subcommand};
 use serde::Serialize;
 use std::process::ExitCode;
-use testbed::bench::fleet::{drain, failover, idle, policy, pool, race, ranking};
+use testbed::bench::fleet::{drain, failover, growth, idle, policy, pool, race, ranking};
 use testbed::harness::{Failure, Form};
 use testbed::verbs::{
     bench, controllers, demo, faults, flood, load, model, restart, sim, switches,
@@ -78,6 +78,11 @@ async fn main() -> ExitCode {
         Verb::Bench(bench::Verb::Drain(options)) => {
             finish(options.common.output, interruptible(drain::run(&options)).await, |all| {
                 all.iter().all(|it| it.report.is_exactly_once())
+            })
+        }
+        Verb::Bench(bench::Verb::Growth(options)) => {
+            finish(options.common.output, interruptible(growth::run(&options)).await, |all| {
+                growth::levels_off(all)
             })
         }
         Verb::Bench(bench::Verb::Policy(options)) => {

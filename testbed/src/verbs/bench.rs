@@ -1,7 +1,7 @@
 //! `testbed bench`: experiments.
 
 use crate::bench::environment::{self, Environment};
-use crate::bench::fleet::{drain, failover, idle, policy, pool, race, ranking};
+use crate::bench::fleet::{drain, failover, growth, idle, policy, pool, race, ranking};
 use crate::bench::handover::cell::{self, Conditions, Delays, Glitch, Stall};
 use crate::bench::handover::study::{self, Study, Wanted};
 use crate::bench::handover::{Cell, Outcome, Request, figure, table};
@@ -27,6 +27,8 @@ pub enum Verb {
     Pool(pool::Options),
     /// Measures drains of many switches under load
     Drain(drain::Options),
+    /// Measures the disk and the memory of nodes over many migrations
+    Growth(growth::Options),
     /// Measures failovers of many switches
     Failover(failover::Options),
     /// Compares ways to decide where switches are

@@ -2,6 +2,7 @@
 
 pub mod drain;
 pub mod failover;
+pub mod growth;
 pub mod idle;
 pub mod policy;
 pub mod pool;
