@@ -116,7 +116,7 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
         before_s, owners = self._view["time_s"], self._observation()["owners"]
         goes_on, observation = self._advance(), self._observation()
         info = self._info() | {
-            "response_s": self._response_s(before_s) if goes_on else self._last_response_s(before_s),
+            **({"response_s": self._response_s(before_s)} if goes_on else self._last_step(before_s)),
             "node_loads": np.bincount(observation["owners"], observation["loads"], self._nodes),
             "moved": int((observation["owners"] != owners).sum()),
         }
@@ -156,7 +156,7 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
                 weights += load
         return total / weights if weights else 0.0
 
-    def _last_response_s(self, before_s: float) -> float:
+    def _last_step(self, before_s: float) -> dict[str, float]:
         """No call follows the last step, so this reads the results. A lost packet-in waits for the whole step."""
         with (self._folder / "results" / "timeline.csv").open() as file:
             periods = [(float(it["time_s"]) + float(it["period_s"]), it) for it in csv.DictReader(file)]
@@ -165,7 +165,7 @@ class Environment(gymnasium.Env[dict[str, Any], Any]):
             count = float(row["packet_ins_per_s"]) * float(row["period_s"])
             total += count * (float(row["response_mean_ms"]) / 1000 if row["response_mean_ms"] else step_s)
             packets += count
-        return total / packets if packets else 0.0
+        return {"time_s": round(periods[-1][0], 6), "response_s": total / packets if packets else 0.0}
 
     def _info(self) -> dict[str, Any]:
         return {"time_s": self._view["time_s"], "nodes": [it - 1 for it in self._view["nodes"]]}
