@@ -58,7 +58,10 @@ mod tests {
         (0..10).for_each(|it| handed.push(held(it), max_bytes));
         assert_eq!((handed.count(), handed.bytes(), handed.shed()), (10, max_bytes, 7));
         let kept = handed.into_packets(Duration::from_secs(9), Duration::from_secs(3));
-        let kept = kept.iter().map(|it| (it.unpack().cookie, it.arrived.unwrap().as_secs()));
-        assert_eq!(Vec::from_iter(kept), [(0, 6), (8, 7), (9, 8)]);
+        let kept = kept.iter().map(|it| (it.unpack(), it.arrived.unwrap().as_secs()));
+        assert_eq!(
+            Vec::from_iter(kept),
+            [(0, 6), (8, 7), (9, 8)].map(|(it, at)| (packet(it, 1_000), at))
+        );
     }
 }
