@@ -174,6 +174,7 @@ impl HandOvers {
                 peer.send_changes(party, app);
                 peer.send_backlog(party, cut, false)
             }
+            PeerMessage::Nothing if party.refused.is_empty() => Body::Nothing,
             // The source's copies begin after these answers, and the winner may find no others.
             PeerMessage::Nothing => {
                 peer.send_frames(party.refused.iter().cloned(), Body::Kept);
