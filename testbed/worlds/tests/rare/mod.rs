@@ -53,7 +53,7 @@ cases! {
     copies_of_an_earlier_feed_are_dropped: 600_904_581, runs(weighted(usual(Answers)));
     score_of_candidate_is_lost: 300_127_235, runs(weighted(usual(Answers)));
     target_without_lease_awaits_last_checkpoint: 300_103_159, runs(weighted(usual(Answers)));
-    session_ends_in_a_replay: 100_100_019, runs(weighted(everyday(Apps)));
+    session_ends_in_a_replay: 100_100_116, runs(weighted(everyday(Apps)));
     later_heir_has_asked_already: 100_100_053, runs(weighted(everyday(Apps)));
     owner_offers_unplaced_copies: 100_301_106, runs(weighted(crashes(Guest)));
     winner_without_copies_asks_again: 1,
