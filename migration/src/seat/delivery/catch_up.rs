@@ -98,11 +98,6 @@ impl Checkpoints {
     pub(crate) fn open_feed(&mut self, cx: &mut Cx<'_, impl Io>) -> bool {
         let opens = matches!(self.feed, Feed::Opening(_));
         if opens {
-            // Copies with a hole could be the longest offer to a take-over, and displace whole ones.
-            if cx.gate.mode() == Mode::Discard {
-                mark!(copies_of_an_earlier_feed_are_dropped, self.copies.kept().packets() > 0);
-                self.copies.reset();
-            }
             self.feed = Feed::On;
             self.ask_owner(cx);
         }
