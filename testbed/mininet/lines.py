@@ -33,7 +33,7 @@ WATCH_S = 6
 
 
 def answers(one: Host, other: Host) -> bool:
-    return "bytes from" in one.cmd(f"ping -n -c 1 -W 2 {other.IP()}")
+    return "bytes from" in one.cmd(f"ping -n -c 1 -W 20 {other.IP()}")
 
 
 def await_pairs(net: Mininet) -> None:
