@@ -32,6 +32,8 @@ pub(super) struct Cuts {
     /// How many bytes of `headers` count; 0 if this node may have missed a later packet-in.
     length: usize,
     heard_at: Duration,
+    /// When the last one before the last cut came.
+    cut_after: Duration,
     /// Packet-ins since the last gap that was longer than [`STEADY_GAP`].
     streak: usize,
     /// Whether the switch sends packet-ins to this node as a slave too.
@@ -72,6 +74,7 @@ impl Cuts {
             headers,
             length: 0,
             heard_at: Duration::ZERO,
+            cut_after: Duration::ZERO,
             streak: 0,
             hears_as_slave: false,
             successor: None,
@@ -118,6 +121,7 @@ impl Cuts {
             let gap = now.saturating_sub(self.heard_at);
             let (is_recent, is_steady) =
                 (gap < RECENT, gap < STEADY_GAP && self.streak >= STEADY_STREAK);
+            self.cut_after = self.heard_at;
             self.cuts.truncate(MAX_CUTS - 1);
             self.cuts.push_front((marker, Cut { before, is_recent, after: None, is_steady }));
         }
@@ -136,7 +140,7 @@ impl Cuts {
 
     /// Returns until when a source without copies waits for the first packet-in after its cut.
     pub(super) fn source_waits_until(&self, cut: Cut) -> Option<Duration> {
-        (cut.is_steady && cut.after.is_none()).then(|| self.heard_at + STEADY_GAP)
+        (cut.is_steady && cut.after.is_none()).then(|| self.cut_after + STEADY_GAP)
     }
 }
 
@@ -160,6 +164,16 @@ mod tests {
         cuts.follow_role();
         cuts.mark(MARKER, age);
         cuts.of(MARKER, std::iter::empty()).unwrap()
+    }
+
+    #[test]
+    fn later_copies_do_not_prolong_the_wait_of_a_source() {
+        let mut cuts = Cuts::new();
+        cuts.hear(STEADY_STREAK, &[1], RECENT);
+        cuts.mark(MARKER, RECENT);
+        cuts.hear(1, &[2], RECENT + STEADY_GAP / 2);
+        let cut = cuts.of(MARKER, std::iter::empty()).unwrap();
+        assert_eq!(cuts.source_waits_until(cut), Some(RECENT + STEADY_GAP));
     }
 
     #[test]

@@ -58,7 +58,9 @@ impl<A: App> Seat<A> {
 
     /// Returns whether a source must keep its last word until a packet-in has followed its cut.
     pub(super) fn awaits_next_packet(&self, out: &mut impl Io) -> bool {
-        let cut = self.cut().filter(|_| self.compares_next_packet());
+        // A source that has become a slave gets only copies, which do not reach its gate.
+        let may_come = !self.delivery.hears_copies(&self.view.status);
+        let cut = self.cut().filter(|_| may_come && self.compares_next_packet());
         cut.and_then(|cut| self.cuts.source_waits_until(cut))
             .is_some_and(|due| waits_until(out, due))
     }
