@@ -71,7 +71,7 @@ pub(super) struct Queue {
     closed: bool,
     /// Whether the controller is sent nothing for now.
     muted: bool,
-    /// Whether the controller has ended its handshake, and has said which packet-ins it wants. Only a full record asks for that.
+    /// Whether the controller has ended its handshake, and has said which packet-ins it wants.
     has_masks: bool,
 }
 
@@ -166,8 +166,11 @@ impl Core {
         let packet = Numbered { source: self.switch.dpid().0, number: self.ledger.next_number() };
         let mut outputs = std::mem::take(&mut self.outputs);
         self.switch.receive(PortNo(1), Bytes::from(packet.encode()), now, &mut outputs);
+        // Other controllers than Baton may set no masks.
+        let needs_masks = self.records_all || self.queues.values().any(|it| it.has_masks);
+        let is_ready = |to| !needs_masks || self.queues.get(to).is_none_or(|it| it.has_masks);
         let asked = outputs.iter().filter_map(|output| match output {
-            Output::Send { to, frame } if self.queues.get(to).is_none_or(|it| it.has_masks) => {
+            Output::Send { to, frame } if is_ready(to) => {
                 matches!(frame.message, Message::PacketIn(_)).then_some(to.0)
             }
             _ => None,
@@ -227,8 +230,8 @@ impl Core {
             self.watch.note(Moment { at: now, by: id.0, what });
         }
         if let Some(queue) = self.queues.get_mut(&id).filter(|it| !it.has_masks) {
-            queue.has_masks = !self.records_all
-                || Frame::decode(bytes).is_ok_and(|it| matches!(it.message, Message::SetAsync(_)));
+            queue.has_masks =
+                Frame::decode(bytes).is_ok_and(|it| matches!(it.message, Message::SetAsync(_)));
         }
         self.run(now, |switch, out| switch.handle(id, bytes, now, out));
     }
