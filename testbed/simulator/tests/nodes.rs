@@ -63,13 +63,12 @@ fn runs_issue_every_command_of_the_log() {
         "a switch must drop packet-ins on one connection only, as a congested Open vSwitch does",
     )];
     /// The kinds of steps, and a seed.
-    const CASES: [(&str, u64); 12] = [
+    const CASES: [(&str, u64); 11] = [
         ("configure", 1),
         ("site,cut-switches", 1),
         ("overload", 3),
         ("tickets", 1),
         ("remove", 1),
-        ("broken-move", 1),
         ("blackout,tickets", 10),
         ("stall", 1),
         ("stall", 2),
@@ -83,7 +82,9 @@ fn runs_issue_every_command_of_the_log() {
     let runs = CASES.map(|(kinds, seed)| {
         format!("campaign --runs=1 --episodes=1 --no-reduce --only={kinds} --seed={seed}")
     });
-    for arguments in runs.iter().map(String::as_str).chain(["script large-drain"]) {
+    for arguments in
+        runs.iter().map(String::as_str).chain(["script large-drain", "script full-gate"])
+    {
         let summary = simulator(arguments);
         missing.retain(|name| summary.split_whitespace().all(|word| word != *name));
     }
