@@ -40,6 +40,7 @@ impl Bundles {
         (self.id, FLAGS)
     }
 
+    #[inline]
     pub(super) fn added(&mut self, xid: Xid) {
         self.open.push(xid);
     }
