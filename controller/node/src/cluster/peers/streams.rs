@@ -126,8 +126,17 @@ impl Peers {
         })
     }
 
+    /// Tells the sessions whose switches are moving between this node and `node`.
     fn note_loss(&self, node: NodeId) {
-        for (_, _, dpid) in self.inbound_moves().into_iter().filter(|it| it.0 == node) {
+        let inbound = self.inbound_moves().into_iter().filter(|it| it.0 == node).map(|it| it.2);
+        let outbound: Vec<_> = self.consensus.read(|state| {
+            let running = state.migrations().values().filter(|it| !it.state.is_final());
+            running
+                .filter(|it| it.source == self.me && it.candidates.contains(&node))
+                .map(|it| it.dpid)
+                .collect()
+        });
+        for dpid in inbound.chain(outbound) {
             drop(self.registry.post(dpid, Command::PeerLost(node)));
         }
     }
