@@ -12,6 +12,7 @@
 //! Flow flags are left out: OpenFlow 1.0 does not report them, and switches add their own.
 
 use crate::standard::{halves, standard_id};
+use openflow::nicira::Conntrack;
 use openflow::{
     Action, Bucket, Field, FieldId, GroupType, Instruction, Match, MeterBand, MeterFlags,
     NiciraAction, PortNo, TableId, Version, key,
@@ -206,6 +207,10 @@ fn hash_actions(actions: &[Action], state: &mut SipHasher13) {
             }
             Action::Nicira(nicira) => match &**nicira {
                 NiciraAction::Clone(actions) => hash_actions(actions, state),
+                NiciraAction::Ct(Conntrack { flags, zone, table, alg, actions }) => {
+                    (flags, zone, table, alg).hash(state);
+                    hash_actions(actions, state);
+                }
                 nicira => nicira.hash(state),
             },
             action => action.hash(state),
@@ -285,6 +290,20 @@ mod tests {
         let in_1_5 = Instruction::apply_actions([Action::Meter(MeterId(1)), out(1), out(2)]);
         assert_eq!(of(&metered), of(&[in_1_5]));
         assert_ne!(of(&[]), content(importance, &[], Version::V1_4), "which knows the importance");
+    }
+
+    #[test]
+    fn a_field_is_the_same_under_its_standard_id_inside_other_actions() {
+        let of = |source: &str, zone: u16| {
+            let copy = format!("move:{source}[]->NXM_NX_CT_LABEL[0..47]");
+            let flow = format!("ip,actions=clone(ct(commit,zone={zone},exec({copy})))");
+            let mut instructions = openflow::ofctl::parse_flow(&flow, &()).unwrap().instructions;
+            crate::standard::rewrite_instructions(&mut instructions);
+            content(0, &instructions, Version::V1_5)
+        };
+        assert_eq!(of("NXM_OF_ETH_SRC", 1), of("OXM_OF_ETH_SRC", 1));
+        assert_ne!(of("NXM_OF_ETH_SRC", 1), of("NXM_OF_ETH_DST", 1));
+        assert_ne!(of("NXM_OF_ETH_SRC", 1), of("NXM_OF_ETH_SRC", 2));
     }
 
     #[test]
