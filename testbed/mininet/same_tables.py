@@ -45,6 +45,8 @@ PIPELINE_METERS = ("meter=47729 ", "meter=47730 ")
 STAGES_OF_RULES = re.compile("cookie=0xba02[1-5]")
 # The paths of fragments, echoes in table 0, and the flows that take requests for a virtual address to the switch of their router.
 OF_FIFTH_LEVEL = re.compile(r"bundle_load\(symmetric_l3,|table=0,.*dl_dst=03:ba:70:00:00:0[12]|dl_src=02:ba:5e:00:00:02|table=226,.*reg14=0x[12]\b|table=224,.*reg15=0/0x20000000")
+# With OpenFlow 1.5, a node of the releases writes these flows again whenever it gets a switch.
+MISREAD = re.compile(r"ct\(commit,.*exec\(.*move:")
 OF_SIXTH_LEVEL = re.compile(r"check_pkt_larger|reg15=0x10000000/|dl_dst=02:ba:7[12]:")
 
 
@@ -89,14 +91,17 @@ def compare(trial: Trial, release: str, newest: str) -> Counter:
     released, since = settled(trial.switches), time.monotonic()
     upgrade(trial.cluster, newest, (1, 2))
     await_tables(trial.switches, released, "the upgrade of two nodes")
-    assert not (rewritten := written_since(trial.switches, since)), f"the upgrade has rewritten {rewritten}"
+    assert not (rewritten := written_since(trial.switches, since, MISREAD)), f"the upgrade has rewritten {rewritten}"
     upgrade(trial.cluster, newest, (3,))
     raised = settled(trial.switches)
     changed = beyond_fifth_level(released, raised) if release == RELEASE_0_4 else list(released ^ raised)
     if not any("mtu" in gateway for gateway in trial.file["gateways"]):
         changed = [it for it in changed if not OF_SIXTH_LEVEL.search(it[2])]
-    changed += [(switch, flow) for switch, flow in written_since(trial.switches, since) if (switch, "flows", flow) in released]
+    changed += [(switch, flow) for switch, flow in written_since(trial.switches, since, MISREAD) if (switch, "flows", flow) in released]
     assert not changed, f"the new level has changed {changed}"
+    since = time.monotonic()
+    move_all(trial.cluster)
+    assert not (rewritten := written_since(trial.switches, since)), f"a move has rewritten {rewritten}"
     for switch in trial.switches:
         for command in ("del-groups", "del-meters", "del-flows"):
             ofctl(command, switch)
@@ -113,10 +118,10 @@ def beyond_fifth_level(released: set, raised: set) -> list:
     return [it for it in rehashed(released) ^ rehashed(raised) if not OF_FIFTH_LEVEL.search(it[2])]
 
 
-def written_since(switches: list[str], since: float) -> list[tuple[str, str]]:
+def written_since(switches: list[str], since: float, ignored: re.Pattern | None = None) -> list[tuple[str, str]]:
     """A group or a meter that is deleted takes its flows with it, so their ages show that too."""
     elapsed = time.monotonic() - since - AGE_ERROR_S
-    return [flow for flow, age in ages(switches).items() if age < elapsed]
+    return [flow for flow, age in ages(switches).items() if age < elapsed and not (ignored and ignored.search(flow[1]))]
 
 
 def add_services(trial: Trial) -> None:
