@@ -60,8 +60,8 @@ async fn bursts(machine: MachineId, mut random: Seeded) {
 }
 
 const MOVES: u32 = 60;
-/// The cluster needs some seconds to notice the bursts.
-const LEAD: Duration = Duration::from_secs(8);
+/// A node samples its stalls twice a second, and reports them once three samples of the last 16 s have met one.
+const LEAD: Duration = Duration::from_secs(16);
 const BURST: Duration = Duration::from_millis(40);
 /// Mean time between two bursts, and between two moves.
 const PAUSE_MS: u64 = 60;

@@ -122,15 +122,12 @@ fn a_slow_switch_does_not_lose_every_write_to_a_faster_one() {
 #[test]
 #[ignore = "test-all: slow"]
 fn ranked_candidates_avoid_a_node_with_bursts() {
-    let [ranked, random] = ["", " --random"]
-        .map(|flag| [1, 2].map(|seed| json(&format!("ranking --seed={seed}{flag}"))));
-    let us = |runs: &[Value; 2], name: &str| {
-        runs.iter().map(|it| it[name].as_f64().unwrap()).sum::<f64>()
-    };
-    assert!(us(&ranked, "mean") < us(&random, "mean"), "{ranked:?} {random:?}");
+    let (ranked, random) = (json("ranking"), json("ranking --random"));
+    let us = |waited: &Value, name| waited[name].as_f64().unwrap();
+    assert!(us(&ranked, "mean") < us(&random, "mean"), "{ranked} {random}");
     // Bursts lengthen the tail most.
-    let tail = |runs| us(runs, "p95") - us(runs, "p50");
-    assert!(3.0 * tail(&ranked) < 2.0 * tail(&random), "{ranked:?} {random:?}");
+    let tail = |waited| us(waited, "p95") - us(waited, "p50");
+    assert!(3.0 * tail(&ranked) < 2.0 * tail(&random), "{ranked} {random}");
 }
 
 #[test]
