@@ -83,14 +83,14 @@ impl Host {
         loop {
             sleep(ROUND).await;
             let (link, me) = (self.slot().link.lock().clone(), Some(self.log.id));
-            let (holder, is_up) = self.holder();
+            let (holder, may_claim) = self.holder();
             let to = match (self.version_of(&link), holder == me) {
                 _ if !self.log.lease.is_valid() => continue,
                 (Some(version), true) => {
                     self.serve(link, version).await;
                     continue;
                 }
-                (Some(_), false) if !is_up => me,
+                (Some(_), false) if may_claim => me,
                 (None, true) => None,
                 (_, false) => continue,
             };
@@ -108,15 +108,13 @@ impl Host {
         [self.slot().name.clone(), format!("@{}", self.slot().name)]
     }
 
-    /// Returns the node that the log names, and whether it is up.
+    /// Returns the node that the log names, and whether this node may replace it. Nodes that have yet to register would take turns.
     fn holder(&self) -> (Option<NodeId>, bool) {
         self.log.consensus.read(|state| {
             let holder =
                 state.app_record(CLUSTER, &self.slot().name).and_then(|record| record.host);
-            (
-                holder,
-                holder.and_then(|node| state.nodes().get(&node)).is_some_and(|node| node.is_up()),
-            )
+            let is_up = |id| state.nodes().get(&id).is_some_and(|node| node.is_up());
+            (holder, is_up(self.log.id) && !holder.is_some_and(is_up))
         })
     }
 
