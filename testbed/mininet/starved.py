@@ -20,7 +20,7 @@ from contextlib import contextmanager, nullcontext
 
 import sandbox
 from baton import wait_until
-from harness import Line, Net, metric, say, switch_process, vsctl
+from harness import Line, Net, metric, say, switch_process, switch_seconds, vsctl
 from mininet.node import OVSSwitch
 
 LIMIT_S = 300
@@ -31,15 +31,13 @@ FLOW_MODS = 'baton_openflow_messages_total{type="OFPT_FLOW_MOD",direction="out"}
 def held_to(share):
     """Stops Open vSwitch whenever it has had more than its share of a processor."""
     pid, is_over = switch_process(), threading.Event()
-    # This is clock_getcpuclockid(3).
-    used = lambda: time.clock_gettime(~pid << 3 | 2)
 
     def hold():
         while not is_over.is_set():
-            before, began = used(), time.monotonic()
+            before, began = switch_seconds(), time.monotonic()
             is_over.wait(0.01)
             os.kill(pid, signal.SIGSTOP)
-            is_over.wait((used() - before) / share - (time.monotonic() - began))
+            is_over.wait((switch_seconds() - before) / share - (time.monotonic() - began))
             os.kill(pid, signal.SIGCONT)
 
     thread = threading.Thread(target=hold)

@@ -14,7 +14,7 @@ use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::{Ack, Busy, Envelope};
 use baton_sessions::keys::ANNOUNCE_INTERVAL;
 use migration::link::{Arrival, Inbox, Lost, Outbox};
-use migration::ownership::{Level, Ownership};
+use migration::ownership::{Level, Migration, Ownership};
 use migration::seat::HandOver;
 use migration::{MigrationId, NodeId};
 use network::HostRecord;
@@ -120,23 +120,22 @@ impl Peers {
     fn inbound_moves(&self) -> Vec<(NodeId, MigrationId, openflow::Dpid)> {
         self.consensus.read(|state| {
             let running = state.migrations().iter().filter(|(_, it)| !it.state.is_final());
-            let inbound = running
-                .filter(|(_, it)| it.candidates.contains(&self.me) || it.winner == Some(self.me));
+            let inbound = running.filter(|(_, it)| may_win(it, self.me));
             inbound.map(|(id, it)| (it.source, *id, it.dpid)).collect()
         })
     }
 
     /// Tells the sessions whose switches are moving between this node and `node`.
     fn note_loss(&self, node: NodeId) {
-        let inbound = self.inbound_moves().into_iter().filter(|it| it.0 == node).map(|it| it.2);
-        let outbound: Vec<_> = self.consensus.read(|state| {
+        let moving: Vec<_> = self.consensus.read(|state| {
             let running = state.migrations().values().filter(|it| !it.state.is_final());
-            running
-                .filter(|it| it.source == self.me && it.candidates.contains(&node))
-                .map(|it| it.dpid)
-                .collect()
+            let shared = running.filter(|it| {
+                (it.source == node && may_win(it, self.me))
+                    || (it.source == self.me && may_win(it, node))
+            });
+            shared.map(|it| it.dpid).collect()
         });
-        for dpid in inbound.chain(outbound) {
+        for dpid in moving {
             drop(self.registry.post(dpid, Command::PeerLost(node)));
         }
     }
@@ -161,6 +160,10 @@ impl Peers {
         all.insert(node, (process, Arc::clone(&inbox)));
         inbox
     }
+}
+
+fn may_win(migration: &Migration, node: NodeId) -> bool {
+    migration.candidates.contains(&node) || migration.winner == Some(node)
 }
 
 /// Reads the stream of another node, and acknowledges its messages.
