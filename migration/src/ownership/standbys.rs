@@ -148,6 +148,11 @@ impl Ownership {
             && !self.stands_by(node, dpid)
     }
 
+    /// Returns whether a switch has fewer standbys than it may have.
+    pub(crate) fn lacks_standby(&self, dpid: Dpid) -> bool {
+        self.standbys_of(dpid).len() < self.standby_limit().count()
+    }
+
     /// Returns whether a standby of a switch is dismissed once the next ones are in step.
     pub(crate) fn replaces_standby(&self, dpid: Dpid) -> bool {
         self.standbys_of(dpid).len() + self.next_standbys_of(dpid).len()

@@ -34,6 +34,8 @@ pub(super) enum Request {
     Cursor,
     /// A node that begins to follow the packet-ins waits until the switch has its masks.
     Feed,
+    /// A node that stops following them finds out which copy is the last.
+    FeedEnd,
     /// A take-over has the switch send its checkpoint.
     Checkpoint,
     /// A node waits for that checkpoint, to offer its copies.
@@ -81,6 +83,7 @@ impl Request {
             | Self::Finish
             | Self::Cursor
             | Self::Feed
+            | Self::FeedEnd
             | Self::Checkpoint
             | Self::Offer
             | Self::Meter => 1,

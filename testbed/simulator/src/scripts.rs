@@ -78,6 +78,8 @@ pub(crate) enum Script {
     MovesAfterReconnect,
     /// An application's state outlasts a split that leaves all its holders in the minority
     SplitHolders,
+    /// Nodes that the log dismisses after a reconnect keep their copies until they have successors
+    DismissedHolders,
     /// A crash loses no frame of a port that came up a second before it
     YoungPort,
     /// A switch whose standbys are cut off from it promises no delivery
@@ -102,6 +104,7 @@ impl Script {
         match self {
             Self::SplitHolders => 7,
             Self::ShortOutages => 5,
+            Self::DismissedHolders => 4,
             _ => 3,
         }
     }
@@ -133,6 +136,9 @@ impl Script {
             Self::MovesAfterReconnect => moves_after_reconnect(&*start(1, "").await?).await,
             Self::SplitHolders => {
                 split_holders(&*start(1, "apps.chain = ['tickets']").await?).await
+            }
+            Self::DismissedHolders => {
+                outages::dismissed_holders(&*start(1, "apps.chain = ['tickets']").await?).await
             }
             Self::YoungPort => young_port(&*start(1, "").await?).await,
             Self::DeafStandbys => deaf_standbys(&*start(1, "").await?).await,

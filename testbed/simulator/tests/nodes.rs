@@ -199,6 +199,8 @@ scripts! {
     standbys_that_are_cut_off_promise_nothing: "deaf-standbys",
     #[ignore = "test-all: slow"]
     state_outlasts_a_split_from_all_of_its_holders: "split-holders",
+    #[ignore = "test-all: slow"]
+    dismissed_nodes_keep_their_copies_until_they_have_successors: "dismissed-holders",
 }
 
 mod long {

@@ -39,6 +39,10 @@ impl Checkpoints {
         self.copies.head().map_or(Position::NONE, |stamp| stamp.position)
     }
 
+    pub(crate) fn has_position(&self, position: Position) -> bool {
+        self.copies.find(position).is_some()
+    }
+
     pub(crate) fn has_checkpoint(&self, name: Name) -> bool {
         self.copies.has_checkpoint(name)
     }

@@ -84,13 +84,29 @@ impl Checkpoints {
         if !cx.view.log.is_catching_up {
             self.catch_up = CatchUp::default();
         }
-        if cx.view.log.follows == (self.feed != Feed::Off) {
+        let follows = cx.view.log.follows;
+        if follows == (self.feed != Feed::Off) {
             return;
         }
-        self.feed = if cx.view.log.follows { Feed::Opening(self.next) } else { Feed::Off };
+        // The log also dismisses a node that cannot serve for a moment. Its copies may be the only ones until it has a successor.
+        if !follows && self.is_on() && cx.out.read(|state| state.lacks_standby(cx.view.dpid)) {
+            mark!(dismissed_node_keeps_its_copies, self.copies.kept().packets() > 0);
+            return;
+        }
+        let (feed, request) = match follows {
+            true => (Feed::Opening(self.next), Request::Feed),
+            false => (Feed::Off, Request::FeedEnd),
+        };
+        self.feed = feed;
         self.forget_stream(cx);
-        if self.feed != Feed::Off {
-            cx.request(Request::Feed, &Message::BarrierRequest);
+        cx.request(request, &Message::BarrierRequest);
+    }
+
+    /// Takes in that the last copy of an earlier feed has come. A hole follows it, and no take-over could tell where.
+    pub(crate) fn end_feed(&mut self, cx: &Cx<'_, impl Io>) {
+        if !self.has_feed() && cx.gate.mode() == Mode::Discard {
+            mark!(copies_of_an_earlier_feed_are_dropped, self.copies.kept().packets() > 0);
+            self.copies.reset();
         }
     }
 

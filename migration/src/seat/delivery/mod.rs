@@ -366,6 +366,14 @@ impl Checkpoints {
                 out.send_command(&message);
             }
         }
+        // A deposed owner has dropped its copies up to the last checkpoint that it saw, and finds no earlier position.
+        if self.has_own_position() && self.copies.is_in_step() {
+            mark!(
+                answers_end_before_a_checkpoint,
+                !self.copies.kept().is_empty() && self.copies.kept().packets() == 0
+            );
+            self.copies.answer_checkpoints();
+        }
         // A guest may not have answered yet: a later checkpoint tells.
         let answered = self.copies.own_position().filter(|_| !cx.exit.has_guest);
         self.unconfirmed = cx.exit.has_guest.into();

@@ -111,6 +111,11 @@ impl HandOvers {
         self.is(Side::Target) && self.party().is_some_and(|party| !party.has_released)
     }
 
+    /// Returns whether this node has begun to answer in the place of `source`.
+    pub(super) fn has_succeeded(&self, source: NodeId) -> bool {
+        self.party().is_some_and(|it| it.has_released && it.engine.terms().source == source)
+    }
+
     /// Returns whether this session began in the midst of the hand-over.
     pub(super) fn has_begun_anew(&self) -> bool {
         self.party.is_some() && self.began_in == self.id()

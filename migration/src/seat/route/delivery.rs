@@ -221,14 +221,18 @@ impl<A: App> Seat<A> {
             mark!(interrupted_owner_keeps_refused_answers);
             self.gate.add_unsent(commands);
         } else if !self.gate.is_open() {
-            let commands = Vec::from_iter(commands);
-            let has_changes =
-                commands.iter().filter_map(Checkpoint::sent_by).any(|it| !it.1.is_empty());
-            self.delivery.leave_refused(commands);
-            // The state here has changes that the next owner makes again.
-            if has_changes && self.rewind == Rewind::Off && !self.delivery.knows_position() {
-                self.apps.iter_mut().for_each(|apps| apps.doubt_state());
-            }
+            self.leave_refused(Vec::from_iter(commands));
+        }
+    }
+
+    /// Leaves refused commands to the next owner's replay, which also makes their changes of the state again.
+    pub(super) fn leave_refused(&mut self, commands: Vec<Message>) {
+        let has_changes =
+            commands.iter().filter_map(Checkpoint::sent_by).any(|it| !it.1.is_empty());
+        self.delivery.leave_refused(commands);
+        if has_changes && self.rewind == Rewind::Off && !self.delivery.knows_position() {
+            mark!(state_has_refused_changes, self.app_state().is_some_and(|it| it.is_current()));
+            self.apps.iter_mut().for_each(|apps| apps.doubt_state());
         }
     }
 
@@ -251,7 +255,12 @@ impl<A: App> Seat<A> {
         self.delivery.send(cx, entry);
     }
 
-    pub(super) fn handle_checkpoint(&mut self, out: &mut impl Io, checkpoint: Checkpoint) {
+    pub(super) fn handle_checkpoint(&mut self, out: &mut impl Io, mut checkpoint: Checkpoint) {
+        // The source's last word may overtake its checkpoints, and the winner's copies then begin after their positions.
+        if self.hand_over.has_succeeded(checkpoint.by) {
+            let passed = checkpoint.answered.take_if(|at| !self.delivery.has_position(*at));
+            mark!(checkpoint_of_source_comes_late, passed.is_some() && !self.gate.is_open());
+        }
         let due = self.delivery.handle(cx!(self, out), checkpoint);
         self.show_delivery(out);
         self.offer_due_copies(out);

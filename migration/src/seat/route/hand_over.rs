@@ -182,12 +182,15 @@ impl<A: App> Seat<A> {
                 Action::Tell(to, message) => self.tell_party(out, to, message),
                 Action::Resend(commands) => self.gate.add_unsent(commands),
                 Action::DoubtAnswers { refused, is_handed_over } => {
-                    if !is_handed_over {
-                        mark!(loser_has_refused_answers, !refused.is_empty());
-                        self.abandon(out, &refused);
-                    }
                     self.end_rewind(out, true);
-                    self.delivery.leave_refused(refused);
+                    if is_handed_over {
+                        self.delivery.leave_refused(refused);
+                    } else {
+                        mark!(loser_has_refused_answers, !refused.is_empty());
+                        self.stop_leading(out);
+                        self.abandon(out, &refused);
+                        self.leave_refused(refused);
+                    }
                 }
                 Action::Won(role) => self.roles.assume(role, self.view.log.token),
                 Action::Lost => self.disown(out),

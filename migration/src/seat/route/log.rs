@@ -57,7 +57,7 @@ impl<A: App> Seat<A> {
             }
             let unsent = self.gate.take_unsent();
             self.abandon(out, &unsent);
-            self.delivery.leave_refused(unsent);
+            self.leave_refused(unsent);
             self.order(out, Order::Drop);
             return self.reconcile(out, Event::Wanted(equal.unwrap_or(Wanted::Slave(token))));
         }

@@ -39,22 +39,8 @@ impl<A: App> Seat<A> {
                 self.note_refusal(error.code);
             }
             (Message::Error(error), request) => self.handle_error(out, xid, request, error),
-            // It stands for the answer to a role request where there are no roles.
-            (Message::BarrierReply, Some(Request::PartyRole(role))) => {
-                self.drive_by_switch(out, SwitchEvent::RoleReply(role));
-            }
-            (Message::BarrierReply, Some(Request::Barrier(barrier))) => {
-                self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
-            }
-            (Message::BarrierReply, Some(Request::Cut(id, of))) => {
-                self.cut_without_marker(out, id, of)
-            }
-            (Message::BarrierReply, Some(Request::Finish)) => {
-                self.hand_over.confirm_answers(cx!(self, out))
-            }
-            (Message::BarrierReply, Some(Request::Feed)) => self.open_feed(out),
-            (Message::BarrierReply, Some(Request::Offer)) => self.offer_copies(out),
-            (Message::BarrierReply, _) => _ = self.handle_tables(out, xid, message),
+            (Message::BarrierReply, Some(request)) => self.pass_barrier(out, request),
+            (Message::BarrierReply, None) => _ = self.handle_tables(out, xid, message),
             (Message::MultipartReply(reply), request) => match (&reply.body, request) {
                 (MultipartReplyBody::Flow(flows), Some(Request::Cursor)) => {
                     self.handle_cursor(out, flows)
@@ -110,6 +96,27 @@ impl<A: App> Seat<A> {
         out.look_at_clock();
         if !self.is_calm(out) {
             self.wake(out);
+        }
+    }
+
+    /// Takes in that the switch has dealt with all messages before a barrier.
+    fn pass_barrier(&mut self, out: &mut impl Io, request: Request) {
+        match request {
+            // It stands for the answer to a role request where there are no roles.
+            Request::PartyRole(role) => self.drive_by_switch(out, SwitchEvent::RoleReply(role)),
+            Request::Barrier(barrier) => {
+                self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier))
+            }
+            Request::Cut(id, of) => self.cut_without_marker(out, id, of),
+            Request::Finish => self.hand_over.confirm_answers(cx!(self, out)),
+            Request::Feed => self.open_feed(out),
+            Request::FeedEnd => self.delivery.end_feed(cx!(self, out)),
+            Request::Offer => self.offer_copies(out),
+            Request::Role
+            | Request::Marker
+            | Request::Cursor
+            | Request::Checkpoint
+            | Request::Meter => {}
         }
     }
 
@@ -190,16 +197,7 @@ impl<A: App> Seat<A> {
                 let event = hand_over::role_refusal(out, role, code);
                 self.drive_by_switch(out, event);
             }
-            // A switch deals with messages in their order: even its refusal says that it has dealt with all before.
-            Some(Request::Barrier(barrier)) => {
-                out.report(SeatEvent::Refused(Refused::Barrier, code));
-                self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
-            }
-            Some(Request::Cut(id, of)) => self.cut_without_marker(out, id, of),
             Some(Request::Marker) => self.hand_over.handle_marker_refused(cx!(self, out), code),
-            Some(Request::Finish) => self.hand_over.confirm_answers(cx!(self, out)),
-            Some(Request::Feed) => self.open_feed(out),
-            Some(Request::Offer) => self.offer_copies(out),
             Some(Request::Checkpoint) => {
                 if code != ErrorCode::BAD_REQUEST_IS_SLAVE
                     && self.delivery.handle_refused_checkpoint()
@@ -209,6 +207,13 @@ impl<A: App> Seat<A> {
             }
             Some(Request::Cursor) => self.handle_cursor(out, &[]),
             Some(Request::Meter) => {}
+            // A switch deals with messages in their order: even its refusal says that it has dealt with all before.
+            Some(barrier) => {
+                if let Request::Barrier(_) = barrier {
+                    out.report(SeatEvent::Refused(Refused::Barrier, code));
+                }
+                self.pass_barrier(out, barrier);
+            }
             None => self.handle_refused_command(out, xid, code),
         }
     }

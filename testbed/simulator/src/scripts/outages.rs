@@ -73,6 +73,32 @@ pub(super) async fn split_holders(lab: &Lab) -> Verdict {
     Ok(())
 }
 
+/// The new sessions lack the application's state for a moment, so the log gives the switch to the standby that is frozen.
+pub(super) async fn dismissed_holders(lab: &Lab) -> Verdict {
+    #[cfg(debug_assertions)]
+    cov_mark::check!(dismissed_node_keeps_its_copies);
+    let switch = &lab.switches[0];
+    switch.set_rate(1_000);
+    switch.answers(100).await?;
+    let (owner, judge) = (master(switch)?, leader(&lab.whole().await?));
+    let standby = lab.holders().into_iter().find(|it| ![owner, judge].contains(it));
+    let standby = standby.ok_or("only the leader stands by")?;
+    engine::freeze(standby).await;
+    lab.machines.iter().for_each(|machine| switch.cut(machine.0.into()));
+    sleep(Duration::from_millis(10)).await;
+    poll(Duration::from_millis(1), "a master", async || master(switch)).await?;
+    let since_us = now().as_micros() as u64;
+    sleep(Duration::from_secs(2)).await;
+    switch.set_rate(0);
+    sleep(Duration::from_millis(100)).await;
+    engine::thaw(standby).await;
+    let ledger = switch.ledger();
+    let later = ledger.history().packets().filter(|(_, it)| it.raised_at > since_us);
+    let lost = later.filter(|(_, it)| it.first.is_none());
+    let lost = Vec::from_iter(lost.map(|(_, it)| it.raised_at));
+    Ok(ensure(lost.is_empty(), format!("the packet-ins of {lost:?} µs are lost"))?)
+}
+
 pub(super) async fn deaf_standbys(lab: &Lab) -> Verdict {
     let owner = master(&lab.switches[0])?;
     let delivery = async || {

@@ -50,6 +50,11 @@ cases! {
     new_session_has_state_of_a_standby: 901_000_288, runs(weighted(everyday(Apps)));
     equal_source_becomes_master_first: 400_401_106, runs(weighted(usual(Answers)));
     source_without_cut_leaves_refused_answers: 500_103_697, runs(weighted(usual(Answers)));
+    state_has_refused_changes: 1_300_100_680, runs(weighted(everyday(Apps)));
+    checkpoint_of_source_comes_late: 1_300_101_042, runs(weighted(everyday(Apps)));
+    answers_end_before_a_checkpoint: 1_200_401_316,
+        runs(weighted(Scenario { delivery: ExactlyOnce, ..everyday(Answers) }));
+    copies_of_an_earlier_feed_are_dropped: 600_904_581, runs(weighted(usual(Answers)));
     score_of_candidate_is_lost: 300_127_235, runs(weighted(usual(Answers)));
     target_without_lease_awaits_last_checkpoint: 300_103_159, runs(weighted(usual(Answers)));
     session_ends_in_a_replay: 100_100_116, runs(weighted(everyday(Apps)));
