@@ -177,6 +177,7 @@ impl Replica {
     pub(crate) fn revert(&mut self) {
         match self.confirmed.take() {
             Some(it) if it.is_current => {
+                mark!(replay_returns_to_the_confirmed_state);
                 (self.version, self.states, self.changed) = (it.version, it.states, None)
             }
             Some(_) => self.doubt(),
@@ -192,6 +193,11 @@ impl Replica {
     /// Records that changes may have been missed.
     pub fn doubt(&mut self) {
         self.is_current = false;
+    }
+
+    /// The same for all further changes. A copy that still waits for its entry would pass for the newest state.
+    pub(crate) fn stop_following(&mut self) {
+        (self.is_current, self.offered) = (false, None);
     }
 
     /// Waits for the version that a hand-over has named, or stops waiting.

@@ -141,13 +141,14 @@ impl Apps {
             || log.is_alone
             || log.level < Level::THIRD;
         mark!(restarted_owner_lacks_state, mode == Mode::Process && !may_lead && !cx.view.stood_by);
+        // The winner of a race may get the state after its cut, and then gives the switch up.
+        let is_unreadable = || matches!(self.obstacle(), Some((_, Obstacle::Unreadable { .. })));
         if mode == Mode::Process
             && !self.leads
             && !self.replica.awaits()
             && may_lead
-// The winner of a race may get the state after its cut, and then gives the switch up.
-&& (log.is_alone || !matches!(self.obstacle(), Some((_, Obstacle::Unreadable { .. }))))
-&& !self.is_outdated(cx)
+            && (log.is_alone || !is_unreadable())
+            && !self.is_outdated(cx)
             && !self.searches(cx)
         {
             let is_borrowed = self.peers.search.take().is_some_and(|it| it.is_found)
@@ -192,7 +193,7 @@ impl Apps {
         // A candidate is a standby too, until its source names the last version.
         let stands_by = mode == Mode::Discard
             || (mode == Mode::Buffer && !self.replica.awaits() && log.level >= Level::FIFTH);
-        if self.replica.is_current() || !stands_by || !has_feed {
+        if self.replica.is_current() || !stands_by || !has_feed || !log.follows {
             self.asked = None;
         } else if let Some(owner) = owner.filter(|owner| self.asked.replace(*owner) != Some(*owner))
         {
@@ -256,7 +257,7 @@ impl Apps {
     /// Drops the state of a node that is no standby, once others have it.
     fn stop_following(&mut self, cx: &Cx<'_, impl Io>) {
         (self.is_admitted, self.peers.owner_has_none) = (true, false);
-        self.replica.doubt();
+        self.replica.stop_following();
         self.peers.target.take_if(|(_, until)| cx.out.now() >= *until);
         let is_needed = self.peers.target.is_some()
             || !cx.view.log.is_served
