@@ -485,6 +485,7 @@ impl Checkpoints {
             if !is_own && !answers && !self.is_answered(given) {
                 result = self.copies.confirm(position);
                 if self.copies.is_in_step() {
+                    mark!(refused_answers_are_made_up_for, !self.left.is_empty());
                     self.left.clear();
                 }
             } else if !is_own

@@ -261,6 +261,7 @@ impl Checkpoints {
         let may_differ = offer.as_ref().is_some_and(|it| {
             it.state.is_empty() && (self.unreturned.is_some() || !it.copies.has_position())
         });
+        mark!(state_may_differ_from_gathered_copies, may_differ && self.unreturned.is_some());
         let follows_keeper = follows_keeper && offer.is_some();
         let numbered_to = self.copies.last_number();
         if let Some(offer) = offer {

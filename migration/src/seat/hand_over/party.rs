@@ -188,6 +188,7 @@ impl Party {
         // A winner that must claim its role again collects them once more.
         if !self.has_released {
             if commands.starts_with(&self.refused) {
+                mark!(heir_collects_refused_answers_again, !self.refused.is_empty());
                 self.refused.clear();
             }
             self.refused.extend(commands);

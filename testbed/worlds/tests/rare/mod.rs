@@ -36,76 +36,87 @@ macro_rules! cases {
 }
 
 cases! {
-    new_standby_offers_again: 53_004_680, runs(usual(Answers));
+    new_standby_offers_again: 53_004_790, runs(usual(Answers));
     winner_has_seen_no_checkpoint: 123_022_615, runs(usual(Answers));
     new_standby_doubts_its_state: 80_063_188, runs(usual(Apps));
     candidate_cannot_serve: 100_100_083, runs(weighted(everyday(Apps)));
     deposed_source_hands_over_positions: 3_108, runs(crashes(Apps));
     last_message_overtakes_last_checkpoint: 30_006_296, runs(crashes(Apps));
     owner_returns_before_it_is_replaced: 30_006_296, runs(crashes(Apps));
-    unfenced_owner_leaves_before_it_answers: 100_100_063, runs(weighted(everyday(Apps)));
+    unfenced_owner_leaves_before_it_answers: 100_100_923, runs(weighted(everyday(Apps)));
     deposed_owner_sends_refused_answers_again: 8_010_610, runs(everyday(Apps));
-    move_opens_during_take_over: 11_010_362, runs(everyday(Apps));
+    move_opens_during_take_over: 11_010_380, runs(everyday(Apps));
     replay_replaces_refused_answers: 100_100_052, runs(weighted(everyday(Apps)));
     new_session_has_state_of_a_standby: 901_000_288, runs(weighted(everyday(Apps)));
     equal_source_becomes_master_first: 400_401_106, runs(weighted(usual(Answers)));
     source_without_cut_leaves_refused_answers: 500_103_697, runs(weighted(usual(Answers)));
-    state_has_refused_changes: 1_300_100_680, runs(weighted(everyday(Apps)));
+    state_has_refused_changes: 1_300_100_741, runs(weighted(everyday(Apps)));
     checkpoint_of_source_comes_late: 1_300_101_042, runs(weighted(everyday(Apps)));
     answers_end_before_a_checkpoint: 1_200_401_316,
         runs(weighted(Scenario { delivery: ExactlyOnce, ..everyday(Answers) }));
-    copies_of_an_earlier_feed_are_dropped: 600_904_581, runs(weighted(usual(Answers)));
-    score_of_candidate_is_lost: 300_127_235, runs(weighted(usual(Answers)));
+    copies_of_an_earlier_feed_are_dropped: 1_600_000_007, runs(weighted(everyday(Apps)));
+    dismissed_node_keeps_its_copies: 1_600_000_220, runs(weighted(everyday(Apps)));
+    refused_answers_are_made_up_for: 1_600_000_008, runs(weighted(everyday(Apps)));
+    heir_collects_refused_answers_again: 1_600_000_153, runs(weighted(everyday(Apps)));
+    replay_returns_to_the_confirmed_state: 1_600_000_153, runs(weighted(everyday(Apps)));
+    holder_keeps_left_state: 1_600_000_061, runs(weighted(everyday(Apps)));
+    state_may_differ_from_gathered_copies: 1_600_100_021, runs(weighted(everyday(Answers)));
+    score_of_candidate_is_lost: 26, runs(weighted(Scenario {
+        only: Some(Fault::PeerStreamLost),
+        protocol: Some(Erc),
+        faults: 4,
+        ..usual(Answers)
+    }));
     target_without_lease_awaits_last_checkpoint: 300_103_159, runs(weighted(usual(Answers)));
-    session_ends_in_a_replay: 100_100_116, runs(weighted(everyday(Apps)));
+    session_ends_in_a_replay: 100_100_155, runs(weighted(everyday(Apps)));
     later_heir_has_asked_already: 100_100_053, runs(weighted(everyday(Apps)));
-    owner_offers_unplaced_copies: 100_301_106, runs(weighted(crashes(Guest)));
-    winner_without_copies_asks_again: 1,
+    owner_offers_unplaced_copies: 100_301_611, runs(weighted(crashes(Guest)));
+    winner_without_copies_asks_again: 13,
         runs(Scenario { delivery: BestEffort, only: Some(Fault::PeerStreamLost), ..usual(Answers) });
     state_changes_while_it_loads: 1, runs(Scenario { delivery: ExactlyOnce, ..crashes(Apps) });
-    last_checkpoint_comes_with_backlog: 100_500_023,
+    last_checkpoint_comes_with_backlog: 100_500_102,
         runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) }));
-    last_version_comes_before_the_state: 35,
+    last_version_comes_before_the_state: 867,
         runs(weighted(Scenario { delivery: ExactlyOnce, ..everyday(Apps) }));
     checkpoint_of_an_earlier_feed_returns: 6_027,
         runs(weighted(Scenario { more_nodes: 2, ..crashes(Answers) }));
     invitation_overtakes_dismissal: 6_290, runs(weighted(Scenario { more_nodes: 2, ..usual(Guest) }));
-    heir_asks_new_session_of_keeper: 200_800_291,
+    heir_asks_new_session_of_keeper: 200_800_393,
         runs(weighted(Scenario { overload: true, ..usual(Answers) }));
     doubted_answer_is_confirmed: 41_002_686, runs(usual(Guest));
-    fresh_start_is_cut_short: 81_058_880, runs(Scenario { level: Level::FIFTH, ..usual(Guest) });
+    fresh_start_is_cut_short: 81_061_507, runs(Scenario { level: Level::FIFTH, ..usual(Guest) });
     fresh_start_spares_used_flows: 81_058_880, runs(usual(Guest));
     guest_follows_unseen_packet_ins: 131_017_521, runs(usual(Guest));
     guest_gets_switch_in_warm_up: 999, runs(usual(Guest));
     guest_is_invited_before_the_log_knows: 71_002_010, runs(usual(Guest));
     guest_of_candidate_is_not_ready: 51_001_535, runs(usual(Guest));
     guest_of_source_restarts_after_the_cut: 41_003_378, runs(usual(Guest));
-    node_without_guest_offers_copies: 101_001_143, runs(usual(Guest));
+    node_without_guest_offers_copies: 101_001_177, runs(usual(Guest));
     owner_dies_in_fresh_start: 71_011_422, runs(usual(Guest));
     fresh_start_is_refused: 3_895, runs(lost_sessions(Guest));
     guest_hangs_while_it_answers_copies: 193, runs(lost_sessions(Guest));
     former_owner_offers_after_its_guest: 275, runs(lost_sessions(Guest));
     unfenced_owner_loses_guest: 36, runs(lost_sessions(Guest));
-    node_stalls_while_guest_answers_copies: 100_300_026, runs(weighted(crashes(Guest)));
-    source_has_new_session_and_guest: 31_002_778, runs(crashes(Guest));
+    node_stalls_while_guest_answers_copies: 100_300_143, runs(weighted(crashes(Guest)));
+    source_has_new_session_and_guest: 31_002_806, runs(crashes(Guest));
     take_over_awaits_unlisted_node: 10_097_697, runs(crashes(Guest));
     winner_has_new_guest: 5_092_805, runs(crashes(Guest));
     former_owner_is_invited_before_it_knows: 8_029_543, runs(everyday(Guest));
     guest_has_answered_through_another_owner: 15, runs(everyday(Guest));
-    loser_has_refused_answers: 8_029_317, runs(everyday(Guest));
-    move_finds_bare_switch: 9, runs(everyday(Guest));
+    loser_has_refused_answers: 8_029_379, runs(everyday(Guest));
+    move_finds_bare_switch: 50, runs(everyday(Guest));
     only_earlier_answers_are_in_doubt: 4_020_952, runs(everyday(Guest));
     owner_gets_role_behind_early_marker: 10_020_723, runs(everyday(Guest));
-    refused_answers_of_guest_are_abandoned: 5_022_497, runs(everyday(Guest));
+    refused_answers_of_guest_are_abandoned: 5_022_511, runs(everyday(Guest));
     direct_move_leaves_only_refused_changes: 2_119, assert_same_history;
-    unfenced_owner_loses_application: 3_066, assert_same_history;
-    copies_precede_first_position: 100_202_208, runs(weighted(everyday(Answers)));
+    unfenced_owner_loses_application: 3_084, assert_same_history;
+    copies_precede_first_position: 100_202_658, runs(weighted(everyday(Answers)));
     gate_holds_more_than_the_copies: 100_200_105, runs(weighted(everyday(Answers)));
     interrupted_owner_keeps_refused_answers: 2_100_676, runs(everyday(Answers));
-    owner_reads_of_another_master: 100_200_240, runs(weighted(everyday(Answers)));
+    owner_reads_of_another_master: 100_200_435, runs(weighted(everyday(Answers)));
     winner_takes_position_of_refused_answers: 2_101_162, runs(everyday(Answers));
     candidate_asks_for_state: 1, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
-    restarted_owner_lacks_state: 36, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
+    restarted_owner_lacks_state: 125, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
     master_asks_to_be_equal: 9_140_633, runs(Scenario { delivery: ExactlyOnce, ..everyday(Apps) });
     deposed_owner_rewinds: 3_030_112,
         runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
@@ -135,7 +146,7 @@ cases! {
         runs(Scenario { everyday: true, delivery: ExactlyOnce, ..usual(Answers) });
     former_owner_is_asked_for_dropped_copies: 3_976,
         runs(Scenario { faults: 3, ..crashes(Answers) });
-    winner_loses_role_before_it_answers: 100_500_136,
+    winner_loses_role_before_it_answers: 100_500_174,
         runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) }));
     refused_answers_are_bundled_again: 6_160_478,
         runs(Scenario { delivery: ExactlyOnce, faults: 4, ..crashes(Answers) });
@@ -156,44 +167,6 @@ fn an_owner_that_returns_before_it_is_replaced_loses_nothing() {
             reach!(owner_returns_before_it_is_replaced, first, assert_no_loss);
         }
     }
-}
-
-/// These runs once failed, but it is not known which rule each needs, so they have no mark.
-#[test]
-#[ignore = "test-all: slow"]
-fn runs_without_a_mark_keep_the_promises() {
-    for (scenario, seeds) in [
-        (usual(Answers), &[8_110_231, 8_110_323][..]),
-        (crashes(Answers), &[33_002_709]),
-        (Scenario { faults: 3, ..crashes(Answers) }, &[2_028]),
-        (everyday(Answers), &[8_079_216]),
-        (usual(Guest), &[71_000_986, 71_001_753, 81_003_505, 121_008_950, 151_005_021]),
-        (crashes(Guest), &[3_090_119]),
-        (everyday(Guest), &[3_020_195, 3_020_308, 4_020_609]),
-        (
-            everyday(Apps),
-            &[
-                3_010_956, 3_011_109, 3_011_309, 4_010_562, 4_012_199, 8_010_256, 8_017_782,
-                9_010_311, 10_014_678, 11_013_635,
-            ],
-        ),
-        (
-            Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) },
-            &[3_030_306, 8_031_024, 8_032_682, 8_033_638, 9_031_723],
-        ),
-        (crashes(Apps), &[8_123_216, 8_128_583, 8_129_464, 20_018_971, 20_022_329]),
-        (
-            usual(Apps),
-            &[60_002_603, 60_002_850, 80_002_984, 80_016_506, 80_040_161, 90_018_146, 110_009_502],
-        ),
-        (Scenario { delivery: ExactlyOnce, ..everyday(Apps) }, &[9_141_512, 11_144_111]),
-        (Scenario { faults: 0, ..usual(Guest) }, &[38]),
-    ] {
-        for &seed in seeds {
-            super::assert_passes(&Scenario { seed, ..scenario.clone() });
-        }
-    }
-    [2_698, 2_815, 7_132, 7_229, 7_890, 9_217].into_iter().for_each(assert_same_history);
 }
 
 /// Returns a function that runs the scenario with a seed, and asserts the promises.
