@@ -103,8 +103,8 @@ impl Checkpoints {
     }
 
     /// Takes in that the last copy of an earlier feed has come. A hole follows it, and no take-over could tell where.
-    pub(crate) fn end_feed(&mut self, cx: &Cx<'_, impl Io>) {
-        if !self.has_feed() && cx.gate.mode() == Mode::Discard {
+    pub(crate) fn end_feed(&mut self, gate: Mode) {
+        if !self.has_feed() && gate == Mode::Discard {
             mark!(copies_of_an_earlier_feed_are_dropped, self.copies.kept().packets() > 0);
             self.copies.reset();
         }

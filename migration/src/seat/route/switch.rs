@@ -110,7 +110,7 @@ impl<A: App> Seat<A> {
             Request::Cut(id, of) => self.cut_without_marker(out, id, of),
             Request::Finish => self.hand_over.confirm_answers(cx!(self, out)),
             Request::Feed => self.open_feed(out),
-            Request::FeedEnd => self.delivery.end_feed(cx!(self, out)),
+            Request::FeedEnd => self.delivery.end_feed(self.gate.mode()),
             Request::Offer => self.offer_copies(out),
             Request::Role
             | Request::Marker
