@@ -286,13 +286,19 @@ def absent(_):
         assert lost(net["h1"], "10.0.0.2", 1)
         restart_all(net)
         wait_until("its flow from the log", has_flow)
-        # Not even a node without any application lets the packets pass.
-        kill(cluster, [3])
+        # Not even an owner that returns without any application lets the packets pass.
+        owner = owner_of(cluster)
+        kill(cluster, [owner])
         cluster.apps = {}
-        cluster.start_node(3)
+        cluster.start_node(owner)
         wait_until("the warnings", lambda: all(it in net.problems() for it in ("guard-missing", "settings-differ")))
-        assert cluster.call("migrate", "s1", "--to", "3")[0] and lost(net["h1"], "10.0.0.2", 1)
+        wait_until("its session", lambda: "session up" in log_of(cluster, owner).rpartition("controller::node: serving")[2])
+        assert cluster.call("migrate", "s1", "--to", str(owner))[0] and received_none(net["h1"], "10.0.0.2")
     return "ok"
+
+
+def received_none(host, address):
+    return " 0 received" in host.cmd(f"ping -n -c 5 -i 0.2 -W 1 {address}")
 
 
 def agenda(_):

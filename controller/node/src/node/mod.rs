@@ -315,6 +315,7 @@ async fn serve(
     );
     tasks.spawn("flow timeouts", timeouts::run(log.clone()));
     let (links, load) = (Arc::new(Links::default()), Arc::new(Load::default()));
+    let profile = crate::tasks::profile::of(&config);
     let mut presence = tasks.spawn(
         "presence",
         presence::run(Reporter {
@@ -322,7 +323,7 @@ async fn serve(
             registry: Arc::clone(&registry),
             peers: Arc::clone(&peers),
             addresses: config.advertised.clone(),
-            profile: crate::tasks::profile::of(&config),
+            profile: profile.clone(),
             grace: config.timing.grace,
         }),
     );
@@ -343,7 +344,10 @@ async fn serve(
         "suspicions",
         suspicion::run(log.clone(), Arc::clone(&registry), Arc::clone(&peers), metrics.clone()),
     );
-    log.spawn("new sessions", suspicion::confirm_sessions(log.clone(), Arc::clone(&registry)));
+    log.spawn(
+        "new sessions",
+        suspicion::confirm_sessions(log.clone(), Arc::clone(&registry), profile.chain),
+    );
     tasks.spawn(
         "drains",
         drain::run(member.clone(), Arc::clone(&registry), config.limits.inbound_migrations),

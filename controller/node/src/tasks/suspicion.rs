@@ -84,11 +84,13 @@ fn suspicion(
     Suspicion { nodes, switches, stalling: registry.busy.stalling(state) }
 }
 
-/// Tells new sessions when this node has applied all that the log held at their start.
-pub(crate) async fn confirm_sessions(log: Log, registry: Arc<Registry>) {
+/// Tells new sessions when this node has applied all that the log held at their start. While its `chain` of applications lacks a
+/// guard, they wait: the log may still name this node as their owner.
+pub(crate) async fn confirm_sessions(log: Log, registry: Arc<Registry>, chain: Vec<String>) {
+    let lacks_guard = || log.consensus.read(|state| state.missing_guard(log.id, &chain).is_some());
     loop {
         let sessions = registry.new_sessions().await;
-        while log.consensus.read_linearizable().await.is_err() {
+        while lacks_guard() || log.consensus.read_linearizable().await.is_err() || lacks_guard() {
             sleep(RETRY_AFTER).await;
         }
         for (dpid, shared) in sessions {
