@@ -59,8 +59,6 @@ pub struct Engine {
     facts: Bits,
     fired: Bits,
     proposed: Option<Proposal>,
-    /// Whether it has asked the switch for `MASTER`.
-    claiming: bool,
     /// The role that it has asked for with its token, while the switch has not granted it.
     asked: Option<Role>,
     /// At a source: its last word to the target, which may have been lost.
@@ -175,7 +173,6 @@ impl Engine {
             facts: Bits::default(),
             fired: Bits::default(),
             proposed: None,
-            claiming: false,
             asked: None,
             last_word: None,
             keeper: Some(terms.source),
@@ -196,7 +193,7 @@ impl Engine {
     fn start_anew(&mut self, side: Side, other: NodeId, token: Token, actions: &mut Vec<Action>) {
         self.cut_flow(actions);
         self.settle_proposal(actions);
-        (self.side, self.target, self.token, self.claiming) = (side, other, token, false);
+        (self.side, self.target, self.token) = (side, other, token);
         (self.waited, self.asked, self.last_word) = (0, None, None);
         (self.facts, self.fired) = (Bits::default(), Bits::default());
     }
@@ -256,6 +253,11 @@ impl Engine {
     /// Returns the role that a winner has at the switch once it has taken over.
     pub fn role(&self) -> Role {
         if self.knows(Fact::Granted) { Role::Master } else { Role::Equal }
+    }
+
+    /// Returns whether it has asked the switch for `MASTER`.
+    fn has_claimed(&self) -> bool {
+        self.asked == Some(Role::Master) || self.knows(Fact::Granted)
     }
 
     /// Returns whether the other party has handed over all that it had: what it tells again counts no more.
@@ -344,17 +346,15 @@ impl Engine {
                 self.end_if_settled(actions);
             }
             SwitchEvent::RoleReply(Role::Slave) => {
-                self.asked = None;
+                self.asked.take_if(|role| *role == Role::Slave);
                 self.learn(Fact::Yielded, actions);
             }
-            SwitchEvent::RoleReply(Role::Master) => {
-                if self.claiming {
-                    self.asked = None;
-                    actions.push(Action::ClearTimer(Timer::Claim));
-                    self.learn(Fact::Granted, actions);
-                }
+            SwitchEvent::RoleReply(Role::Master) if self.has_claimed() => {
+                self.asked = None;
+                actions.push(Action::ClearTimer(Timer::Claim));
+                self.learn(Fact::Granted, actions);
             }
-            SwitchEvent::RoleReply(Role::NoChange) => {}
+            SwitchEvent::RoleReply(Role::Master | Role::NoChange) => {}
             SwitchEvent::RoleRefused => self.hear_refused_role(actions),
             SwitchEvent::RoleStatus => self.hear_demotion(actions),
         }
@@ -376,7 +376,7 @@ impl Engine {
             // If it is one of ours, the log tells of it, and the switch refuses this token.
             Side::Target | Side::Heir if self.knows(Fact::Granted) => {
                 self.facts.remove(Fact::Granted as usize);
-                self.take(Step::AskMaster, actions);
+                self.claim(Role::Master, actions);
             }
             // It hears the switch no more, and nobody of ours has claimed it yet.
             Side::Source if !self.table.exchange.needs_master && !self.knows(Fact::Committed) => {
@@ -393,18 +393,10 @@ impl Engine {
         match timer {
             Timer::Answer => self.give_up(AbortReason::NoAnswer, actions),
             Timer::Poll => self.choose(actions),
-            Timer::Proposal => {
-                if let Some(proposal) = self.proposed.clone() {
-                    actions.push(Action::Propose(proposal));
-                    actions.push(Action::SetTimer(Timer::Proposal));
-                }
-            }
+            Timer::Proposal if let Some(it) = self.proposed.clone() => self.propose(it, actions),
             Timer::Forward => self.roll_forward(actions),
-            Timer::Claim => {
-                if let Some(role) = self.asked {
-                    self.ask_again(role, actions);
-                }
-            }
+            Timer::Claim if let Some(role) = self.asked => self.claim(role, actions),
+            Timer::Proposal | Timer::Claim => {}
         }
     }
 }

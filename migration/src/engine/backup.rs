@@ -51,7 +51,7 @@ impl Engine {
             return;
         }
         // A switch refuses the packet-out of a slave.
-        if !self.claiming {
+        if !self.has_claimed() {
             self.take(Step::AskEqual, actions);
         }
         actions.push(Action::SendMarker { of: self.me });

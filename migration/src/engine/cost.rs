@@ -1,14 +1,12 @@
 //! What a protocol costs, computed from its table: the engine itself runs it in a world where every
 //! message takes one hop and the log answers at once.
 
-use crate::engine::{
-    Action, Barrier, Engine, Event, PeerMessage, Proposal, Standing, SwitchEvent, Terms,
-};
+use crate::engine::{Action, Engine, Event, PeerMessage, Proposal, Standing, SwitchEvent, Terms};
 use crate::gate::Order;
 use crate::ownership::{MigrationId, NodeId, Protocol, Rule, Token};
 use crate::protocol::Fact;
 use openflow::Role;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// Cost of one hand-over without failures.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -40,13 +38,13 @@ impl Hops {
         self.source + self.target + self.switch
     }
 
-    fn then(mut self, to: Party) -> Self {
-        match to {
-            Party::Source => self.source += 1,
-            Party::Target(_) => self.target += 1,
-            Party::Switch => self.switch += 1,
-        }
+    fn then(mut self, to: NodeId) -> Self {
+        *if to == SOURCE { &mut self.source } else { &mut self.target } += 1;
         self
+    }
+
+    fn then_switch(self) -> Self {
+        Self { switch: self.switch + 1, ..self }
     }
 
     fn max(self, other: Self) -> Self {
@@ -71,42 +69,21 @@ impl Protocol {
     }
 }
 
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Party {
-    Source,
-    /// A candidate, by its number.
-    Target(usize),
-    Switch,
-}
-
 enum Arrival {
-    Event(Event),
-    Request(Request),
-    /// What means nothing to a hand-over.
-    Notice,
-}
-
-enum Request {
-    Role(Role),
-    Marker(NodeId),
-    Barrier(Barrier),
-    /// A flow whose removal is told.
-    Cut,
-    /// A message that the switch does not answer.
-    Silent,
+    /// At this node.
+    Event(NodeId, Event),
+    /// At the switch, from this node.
+    Request(NodeId, Action),
 }
 
 struct World {
-    source: Engine,
-    targets: Vec<Engine>,
-    /// Which targets hear packet-ins.
-    hearing: Vec<bool>,
+    /// The parties by their numbers: the source, and then the candidates.
+    engines: Vec<Engine>,
+    /// The candidates that hear packet-ins.
+    hearing: BTreeSet<NodeId>,
     /// What is under way, in order of arrival: hops are all alike, so a queue is a clock.
-    wire: VecDeque<(Hops, Party, Party, Arrival)>,
-    standing: Standing,
+    wire: VecDeque<(Hops, Arrival)>,
     cost: Cost,
-    /// Whether the switch tells controllers of each other.
-    tells: bool,
     /// Where the target's part begins, if it holds anything back.
     cut: Option<Hops>,
 }
@@ -118,66 +95,47 @@ impl World {
     fn new(protocol: Protocol, candidates: usize, rule: Rule) -> Self {
         let terms = Terms { id: MigrationId(1), protocol, rule, source: SOURCE, token: TOKEN };
         let nodes: Vec<NodeId> = (1..=candidates as u64).map(NodeId).collect();
+        let targets = nodes.iter().map(|&node| Engine::target(terms, node));
         let was_equal = protocol.table().exchange.target_was_equal;
         Self {
-            source: Engine::source(terms, &nodes),
-            targets: nodes.iter().map(|&node| Engine::target(terms, node)).collect(),
-            hearing: vec![was_equal; candidates],
+            engines: [Engine::source(terms, &nodes)].into_iter().chain(targets).collect(),
+            hearing: nodes.into_iter().filter(|_| was_equal).collect(),
             wire: VecDeque::new(),
-            standing: Standing::Open,
             cost: Cost::default(),
-            tells: false,
             cut: None,
         }
     }
 
     fn told(mut self) -> Self {
-        self.tells = true;
-        self.targets =
-            self.targets.into_iter().map(|engine| engine.with_controller_status(true)).collect();
+        self.engines.iter_mut().skip(1).for_each(|engine| engine.told = true);
         self
     }
 
-    fn run(mut self) -> Cost {
-        self.play();
+    fn run(&mut self) -> Cost {
+        self.engines.iter_mut().for_each(|engine| engine.use_copies(true));
+        self.tell_all(Hops::default(), Standing::Open);
+        while let Some((path, arrival)) = self.wire.pop_front() {
+            self.cost.messages += 1;
+            match arrival {
+                Arrival::Event(node, event) => self.happen(node, path.then(node), event),
+                Arrival::Request(node, request) => self.answer(node, path.then_switch(), request),
+            }
+        }
         self.cost
     }
 
-    fn play(&mut self) {
-        self.targets.iter_mut().for_each(|engine| engine.use_copies(true));
-        self.tell_all(Hops::default());
-        while let Some((path, from, to, arrival)) = self.wire.pop_front() {
-            match arrival {
-                Arrival::Event(event) => self.happen(to, path, event),
-                Arrival::Request(request) => self.answer(from, path, &request),
-                Arrival::Notice => {}
-            }
-        }
-    }
-
     /// Everybody reads the log.
-    fn tell_all(&mut self, path: Hops) {
-        let targets = (0..self.targets.len()).map(Party::Target);
-        for party in std::iter::once(Party::Source).chain(targets) {
-            self.happen(party, path, Event::Log(self.standing));
+    fn tell_all(&mut self, path: Hops, standing: Standing) {
+        for node in (0..self.engines.len() as u64).map(NodeId) {
+            self.happen(node, path, Event::Log(standing));
         }
     }
 
-    fn send(&mut self, from: Party, to: Party, path: Hops, arrival: Arrival) {
-        self.cost.messages += 1;
-        self.wire.push_back((path.then(to), from, to, arrival));
-    }
-
-    fn happen(&mut self, at: Party, path: Hops, event: Event) {
-        let mut actions = Vec::new();
-        let engine = match at {
-            Party::Source => &mut self.source,
-            Party::Target(number) => &mut self.targets[number],
-            Party::Switch => return,
-        };
+    fn happen(&mut self, at: NodeId, path: Hops, event: Event) {
+        let (engine, mut actions) = (&mut self.engines[at.0 as usize], Vec::new());
         let stayed = engine.knows(Fact::Joined);
         engine.handle(event, &mut actions);
-        if at == Party::Source && engine.knows(Fact::Joined) && !stayed {
+        if at == SOURCE && engine.knows(Fact::Joined) && !stayed {
             self.cost.hops = self.cost.hops.max(path);
         }
         for action in actions {
@@ -185,117 +143,82 @@ impl World {
         }
     }
 
-    fn carry_out(&mut self, at: Party, path: Hops, action: Action) {
+    fn carry_out(&mut self, at: NodeId, mut path: Hops, action: Action) {
         let deposes = matches!(action, Action::AskRole { role: Role::Master, .. })
-            && self.source.table.needs_role_status();
-        if deposes
-            || matches!(
-                action,
-                Action::Gate(Order::Cut) | Action::Tell { message: PeerMessage::Last, .. }
-            )
-        {
+            && self.engines[0].table.needs_role_status();
+        if deposes || action == Action::Gate(Order::Cut) {
             self.cut.get_or_insert(path);
         }
         match action {
-            Action::Tell { to, message: PeerMessage::Last } => {
-                // The checkpoint goes to the switch and on to the target, beside this message.
-                self.cost.messages += 2;
-                self.tell(at, to, path.then(Party::Switch), PeerMessage::Last);
+            Action::Tell { to, message } => {
+                if message == PeerMessage::Last {
+                    self.cut.get_or_insert(path);
+                    // The checkpoint goes to the switch and on to the target, beside this message.
+                    self.cost.messages += 2;
+                    path = path.then_switch();
+                }
+                self.wire.push_back((path, Arrival::Event(to, Event::Peer { from: at, message })));
             }
-            Action::AskRole { role, .. } => self.request(at, path, Request::Role(role)),
-            Action::SendMarker { of } => self.request(at, path, Request::Marker(of)),
-            Action::SendBarrier(barrier) => self.request(at, path, Request::Barrier(barrier)),
-            Action::PlantFlow => self.request(at, path, Request::Silent),
-            Action::CutFlow => self.request(at, path, Request::Cut),
-            Action::Tell { to, message } => self.tell(at, to, path, message),
             Action::Propose(proposal) => self.propose(at, path, &proposal),
             Action::Gate(Order::Release | Order::ReleaseAll) => {
                 self.cost.window = self.cut.map_or(0, |cut| path.total() - cut.total());
             }
-            Action::Gate(
-                Order::Buffer
-                | Order::Cut
-                | Order::Shadow
-                | Order::Mark(_)
-                | Order::Choose(_)
-                | Order::Drop,
-            )
-            | Action::SetTimer(_)
-            | Action::ClearTimer(_)
-            | Action::Over(_) => {}
+            Action::Gate(_) | Action::SetTimer(_) | Action::ClearTimer(_) | Action::Over(_) => {}
+            request => self.wire.push_back((path, Arrival::Request(at, request))),
         }
     }
 
-    fn request(&mut self, from: Party, path: Hops, request: Request) {
-        self.send(from, Party::Switch, path, Arrival::Request(request));
-    }
-
-    fn tell(&mut self, from: Party, to: NodeId, path: Hops, message: PeerMessage) {
-        let party = |node: NodeId| match node {
-            SOURCE => Party::Source,
-            NodeId(number) => Party::Target(number as usize - 1),
-        };
-        let node = match from {
-            Party::Target(number) => NodeId(number as u64 + 1),
-            Party::Source | Party::Switch => SOURCE,
-        };
-        self.send(from, party(to), path, Arrival::Event(Event::Peer { from: node, message }));
-    }
-
-    fn propose(&mut self, at: Party, path: Hops, proposal: &Proposal) {
-        self.standing = match (proposal, at) {
-            (&Proposal::Commit { winner }, _) => {
+    fn propose(&mut self, at: NodeId, path: Hops, proposal: &Proposal) {
+        let standing = match *proposal {
+            Proposal::Commit { winner } => {
                 Standing::Committed { winner, token: TOKEN, keeper: Some(SOURCE), planned: true }
             }
-            (Proposal::Finish, Party::Target(number)) => {
+            Proposal::Finish if at != SOURCE => {
                 self.cost.hops = self.cost.hops.max(path);
-                Standing::Done { winner: NodeId(number as u64 + 1), token: TOKEN }
+                Standing::Done { winner: at, token: TOKEN }
             }
-            (Proposal::Finish | Proposal::Abort(_) | Proposal::GiveBack, _) => Standing::Aborted,
+            Proposal::Finish | Proposal::Abort(_) | Proposal::GiveBack => Standing::Aborted,
         };
-        self.tell_all(path);
+        self.tell_all(path, standing);
     }
 
     /// The switch answers, as Open vSwitch would.
-    fn answer(&mut self, from: Party, path: Hops, request: &Request) {
-        match *request {
-            Request::Role(role) => self.change_role(from, path, role),
-            Request::Marker(of) => self.tell_listeners(path, of),
-            Request::Barrier(barrier) => self.reply(from, path, SwitchEvent::BarrierReply(barrier)),
+    fn answer(&mut self, from: NodeId, path: Hops, request: Action) {
+        match request {
+            Action::AskRole { role, .. } => self.change_role(from, path, role),
+            Action::SendMarker { of } => self.tell_listeners(path, of),
+            Action::SendBarrier(it) => self.reply(from, path, SwitchEvent::BarrierReply(it)),
             // The source chooses before it cuts, and only the chosen one's part matters.
-            Request::Cut => self.tell_listeners(path, NodeId(1)),
-            Request::Silent => {}
+            Action::CutFlow => self.tell_listeners(path, NodeId(1)),
+            _ => {}
         }
     }
 
-    fn reply(&mut self, to: Party, path: Hops, event: SwitchEvent) {
-        self.send(Party::Switch, to, path, Arrival::Event(Event::Switch(event)));
+    fn reply(&mut self, to: NodeId, path: Hops, event: SwitchEvent) {
+        self.wire.push_back((path, Arrival::Event(to, Event::Switch(event))));
     }
 
     fn tell_listeners(&mut self, path: Hops, of: NodeId) {
-        self.reply(Party::Source, path, SwitchEvent::Marker { of });
-        for number in 0..self.targets.len() {
-            if self.hearing[number] {
-                self.reply(Party::Target(number), path, SwitchEvent::Marker { of });
-            }
+        for node in [SOURCE].into_iter().chain(self.hearing.clone()) {
+            self.reply(node, path, SwitchEvent::Marker { of });
         }
     }
 
-    fn change_role(&mut self, from: Party, path: Hops, role: Role) {
+    fn change_role(&mut self, from: NodeId, path: Hops, role: Role) {
         self.reply(from, path, SwitchEvent::RoleReply(role));
-        if let Party::Target(number) = from {
-            self.hearing[number] = role != Role::Slave;
-            if role == Role::Equal && self.targets[number].marks_by_role() {
-                self.tell_listeners(path, NodeId(number as u64 + 1));
-            }
-            if role == Role::Master {
-                self.cost.notices += 1;
-                self.reply(Party::Source, path, SwitchEvent::RoleStatus);
-                if self.tells {
-                    self.cost.notices += 1;
-                    self.send(Party::Switch, from, path, Arrival::Notice);
-                }
-            }
+        if from == SOURCE {
+            return;
+        }
+        self.hearing.remove(&from);
+        self.hearing.extend((role != Role::Slave).then_some(from));
+        let engine = &self.engines[from.0 as usize];
+        if role == Role::Equal && engine.marks_by_role() {
+            self.tell_listeners(path, from);
+        } else if role == Role::Master {
+            // The news of its own role means nothing to the winner.
+            self.cost.messages += usize::from(engine.told);
+            self.cost.notices += 1 + usize::from(engine.told);
+            self.reply(SOURCE, path, SwitchEvent::RoleStatus);
         }
     }
 }
@@ -382,9 +305,9 @@ mod tests {
         for protocol in Protocol::ALL {
             for rule in Rule::ALL {
                 let mut world = World::new(protocol, 1, rule);
-                world.play();
-                assert!(world.source.is_over() && world.targets[0].is_over(), "{protocol} {rule}");
-                assert!(world.source.knows(Fact::Done), "{protocol} {rule}");
+                world.run();
+                assert!(world.engines.iter().all(Engine::is_over), "{protocol} {rule}");
+                assert!(world.engines[0].knows(Fact::Done), "{protocol} {rule}");
             }
         }
     }

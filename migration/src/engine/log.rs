@@ -3,7 +3,7 @@
 use super::{Action, Engine, Outcome, Proposal, Side, Standing, Timer};
 use crate::gate::Order;
 use crate::ownership::{NodeId, Token};
-use crate::protocol::{Fact, Probe, Step};
+use crate::protocol::{Fact, Probe};
 use openflow::Role;
 
 impl Engine {
@@ -113,15 +113,10 @@ impl Engine {
             return;
         }
         self.token = token;
-        let master = Some(Role::Master).filter(|_| self.claiming);
+        let master = Some(Role::Master).filter(|_| self.has_claimed());
         if let Some(role) = self.asked.or(master) {
-            self.ask_again(role, actions);
+            self.claim(role, actions);
         }
-    }
-
-    pub(super) fn ask_again(&mut self, role: Role, actions: &mut Vec<Action>) {
-        let step = if role == Role::Master { Step::AskMaster } else { Step::AskSlave };
-        self.take(step, actions);
     }
 
     /// Returns whether this party has chosen `winner`: an earlier session of its node may have chosen, and asked for

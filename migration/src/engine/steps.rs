@@ -32,8 +32,6 @@ impl Engine {
     pub(super) fn take(&mut self, step: Step, actions: &mut Vec<Action>) {
         let source = self.terms.source;
         let tell = |to, message| Action::Tell { to, message };
-        let token = self.token;
-        let ask = |role| Action::AskRole { role, token };
         let action = match step {
             Step::TellStart => {
                 let invited = self.candidates.iter().filter(|candidate| candidate.is_invited);
@@ -61,15 +59,9 @@ impl Engine {
             }
             Step::CheckCopies => return self.learn(Fact::Uncopied, actions),
             Step::TellCollect => tell(self.target, PeerMessage::Collect),
-            Step::AskEqual => ask(Role::Equal),
-            Step::AskSlave => {
-                self.asked = Some(Role::Slave);
-                ask(Role::Slave)
-            }
-            Step::AskMaster => {
-                (self.claiming, self.asked) = (true, Some(Role::Master));
-                ask(Role::Master)
-            }
+            Step::AskEqual => Action::AskRole { role: Role::Equal, token: self.token },
+            Step::AskSlave => return self.claim(Role::Slave, actions),
+            Step::AskMaster => return self.claim(Role::Master, actions),
             Step::MarkByRole if self.told => return,
             Step::MarkByRole | Step::SendMarker => {
                 self.sent_marker = true;
@@ -94,6 +86,12 @@ impl Engine {
             }
         };
         actions.push(action);
+    }
+
+    /// Asks for a role that the switch grants only to the newest token.
+    pub(super) fn claim(&mut self, role: Role, actions: &mut Vec<Action>) {
+        self.asked = Some(role);
+        actions.push(Action::AskRole { role, token: self.token });
     }
 
     pub(super) fn cut_flow(&mut self, actions: &mut Vec<Action>) {

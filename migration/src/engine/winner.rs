@@ -32,7 +32,7 @@ impl Engine {
             Side::Target if !self.knows(Fact::Committed) => false,
             // The log decides, unless the source is lost.
             Side::Target if self.knows(Fact::Diverged) => self.keeper.is_none(),
-            Side::Target => !(self.claiming && self.has_all()),
+            Side::Target => !(self.has_claimed() && self.has_all()),
             Side::Heir => !self.has_all(),
             Side::Source | Side::Keeper | Side::Backup => false,
         }

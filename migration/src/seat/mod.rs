@@ -139,7 +139,7 @@ impl<A> Seat<A> {
         StateKey {
             status: &self.view.status,
             gate: &self.gate,
-            roles: self.roles.state_key(),
+            roles: self.roles.reconciler(),
             hand_over: self.hand_over.state_key(),
             requests: &self.exit.requests,
         }

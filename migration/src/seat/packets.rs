@@ -159,11 +159,11 @@ impl PacketGate {
 
     /// Removes the markers that wait, and returns the last one.
     pub(super) fn remove_markers(&mut self) -> Option<Marker> {
+        let last = self.kept().filter_map(Run::marker).last()?;
         let (lost, all) = (self.gate.lost_by(Order::Release), self.gate.order(Order::Release));
-        let last = all.iter().rev().find_map(Run::marker);
         self.shadow(all.into_iter().filter(|held| held.marker().is_none()));
         self.gate.add_overflows(lost);
-        last
+        Some(last)
     }
 
     /// Carries `order` out in place of one that waits; returns what is let go.

@@ -5,7 +5,7 @@
 use super::cx::Cx;
 use super::requests::Request;
 use super::view::LogView;
-use super::{Guarantees, Io, Refused, SeatEvent};
+use super::{Io, Refused, SeatEvent};
 use crate::Token;
 use crate::gate::Mode;
 use crate::reconcile::{self, Event, Reconciler};
@@ -13,14 +13,10 @@ use openflow::channel::SwitchInfo;
 use openflow::{ErrorCode, Message, Role, RoleRequest, Version};
 use std::time::Duration;
 
-/// This node's role at the switch, and what the switch has shown of its roles.
+/// This node's role at the switch.
 #[derive(Clone, Debug)]
 pub(super) struct Roles {
     reconciler: Reconciler,
-    /// OpenFlow 1.0 has neither generation ids nor `ROLE_STATUS`.
-    is_old: bool,
-    /// Whether the switch tells a controller that it has lost its role: it has done so, or is known for it.
-    tells_role_status: bool,
     /// Counts the looks from a start that differs by switch, so that the routine ones of a large cluster are spread.
     looks: u32,
     /// When this node learnt that the switch is its own, until the switch agrees.
@@ -42,30 +38,15 @@ pub(super) const LOOK_EVERY: Duration = Duration::from_secs(2);
 
 impl Roles {
     pub(super) fn new(info: &SwitchInfo) -> Self {
-        let (reconciler, is_old) = (Reconciler::new(info.role), info.version == Version::V1_0);
-        let reconciler = if is_old { reconciler.without_looks() } else { reconciler };
-        let looks = info.dpid.0 as u32;
-        Self { reconciler, is_old, tells_role_status: false, looks, claimed_at: None }
+        let reconciler = match info.version {
+            Version::V1_0 => Reconciler::new(info.role).without_looks(),
+            _ => Reconciler::new(info.role),
+        };
+        Self { reconciler, looks: info.dpid.0 as u32, claimed_at: None }
     }
 
-    pub(super) fn state_key(&self) -> &Reconciler {
+    pub(super) fn reconciler(&self) -> &Reconciler {
         &self.reconciler
-    }
-
-    pub(super) fn guarantees(&self) -> Guarantees {
-        let support = self.reconciler.support();
-        let generations = support.generations && !self.is_old;
-        Guarantees { roles: support.roles, generations, role_status: self.tells_role_status }
-    }
-
-    /// Returns whether the switch's generation id follows claims. If not, it says nothing about elections.
-    pub(super) fn keeps_generations(&self) -> bool {
-        self.reconciler.support().generations
-    }
-
-    /// Records that the switch tells a controller when it loses its role.
-    pub(super) fn learn_role_status(&mut self) {
-        self.tells_role_status = !self.is_old;
     }
 
     /// Records since when the log has this node as the owner, if it does.

@@ -17,10 +17,6 @@ impl Checkpoints {
         self.unreturned
     }
 
-    pub(crate) fn keeps_answered(&self) -> bool {
-        self.copies.keeps_answered()
-    }
-
     pub(crate) fn confirm_answered(&mut self, own: Checkpoint) {
         own.answered.into_iter().for_each(|position| self.copies.confirm_answered(position));
     }
@@ -28,23 +24,6 @@ impl Checkpoints {
     /// Stops keeping them; returns whether the unconfirmed ones count as unanswered again, because they `are_refused`.
     pub(crate) fn end_keeping(&mut self, are_refused: bool) -> bool {
         self.copies.end_keeping(are_refused)
-    }
-
-    pub(crate) fn own_position(&self) -> Option<Position> {
-        self.copies.own_position()
-    }
-
-    /// Returns the position of the last thing that the switch has sent.
-    pub(crate) fn head(&self) -> Position {
-        self.copies.head().map_or(Position::NONE, |stamp| stamp.position)
-    }
-
-    pub(crate) fn has_position(&self, position: Position) -> bool {
-        self.copies.find(position).is_some()
-    }
-
-    pub(crate) fn has_checkpoint(&self, name: Name) -> bool {
-        self.copies.has_checkpoint(name)
     }
 
     /// Returns the copies after a position of another node, unless the switch has sent the two nodes different packet-ins.

@@ -171,6 +171,11 @@ impl Checkpoints {
     }
 
     #[inline]
+    pub(super) fn copies(&self) -> &Stream {
+        &self.copies
+    }
+
+    #[inline]
     pub(super) fn is_on(&self) -> bool {
         self.mode != Delivery::BestEffort
     }
@@ -419,10 +424,6 @@ impl Checkpoints {
         Some(Unconfirmed { owner, first, last: last + unplaced, usual_wait: pause(switches) })
     }
 
-    pub(super) fn is_answered(&self, stamp: Option<Stamp>) -> bool {
-        stamp.is_some_and(|stamp| self.copies.is_answered(stamp))
-    }
-
     /// Gives a host's packet its position. Discovery frames get none: they may overtake others, and must not be replayed.
     #[inline(always)]
     pub(super) fn stamp(&mut self, packet: &[u8]) -> Option<Stamp> {
@@ -432,11 +433,6 @@ impl Checkpoints {
     /// Keeps copies of packet-ins that this node does not answer now.
     pub(super) fn keep_copies(&mut self, run: Run) -> Result<(), Gap> {
         self.copies.keep(run)
-    }
-
-    /// Returns the memory of the copies.
-    pub(super) fn bytes(&self) -> usize {
-        self.copies.bytes()
     }
 
     pub(super) fn set_max_bytes(&mut self, bytes: usize) {
@@ -482,7 +478,7 @@ impl Checkpoints {
             self.has_cursor = checkpoint.is_bundled;
             // A new owner may confirm less than this node has given to its guest.
             let given = if is_own { None } else { self.given.follow(position) };
-            if !is_own && !answers && !self.is_answered(given) {
+            if !is_own && !answers && !given.is_some_and(|it| self.copies.is_answered(it)) {
                 result = self.copies.confirm(position);
                 if self.copies.is_in_step() {
                     mark!(refused_answers_are_made_up_for, !self.left.is_empty());

@@ -18,11 +18,6 @@ impl Checkpoints {
         }
     }
 
-    /// Returns whether this node knows which of its copies are answered.
-    pub(crate) fn knows_position(&self) -> bool {
-        self.copies.is_in_step()
-    }
-
     /// Returns whether the last checkpoint has confirmed `refused` answers, which another node has then sent.
     pub(crate) fn confirms(&self, refused: &[Message]) -> bool {
         last_position(refused).is_some_and(|position| self.copies.stands_at(position))

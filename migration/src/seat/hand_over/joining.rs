@@ -1,7 +1,7 @@
 //! Decides whether this node becomes a party of a migration: because the log wants that, or because the source invites it.
 
-use super::{Action, HandOvers, Party, restart};
-use crate::engine::{Engine, Event, PeerMessage, Side, Terms, Timer};
+use super::{HandOvers, Party, restart};
+use crate::engine::{Engine, Event, Side, Terms, Timer};
 use crate::gate::Mode;
 use crate::ownership::{AbortReason, Level, Migration, Op, State};
 use crate::report::What;
@@ -26,24 +26,21 @@ pub(in crate::seat) struct Readiness {
 }
 
 impl HandOvers {
-    /// Becomes a party of the running migration, if the log wants that of this node. Returns no action if it does not join.
+    /// Becomes a party of the running migration, if the log wants that of this node. Returns the first event of its engine.
     pub(in crate::seat) fn join_running(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         readiness: Readiness,
-    ) -> Vec<Action> {
+    ) -> Option<Event> {
         self.rivals.announce(cx);
-        if let Some((id, migration)) = &cx.view.log.running
-            && check_lease(cx.out)
-            && let Some(engine) = self.engine_for(cx, *id, migration, readiness)
-        {
-            let mut party = Party::new(engine, cx.out.me(), migration.nonce);
-            if migration.state == State::Open && migration.source == cx.out.me() {
-                party.note(What::Opened, None, cx.view.running_since_us);
-            }
-            return vec![self.join(cx, party), Action::Drive(self.follow(cx, migration))];
+        let (id, migration) = cx.view.log.running.as_ref().filter(|_| check_lease(cx.out))?;
+        let engine = self.engine_for(cx, *id, migration, readiness)?;
+        let mut party = Party::new(engine, cx.out.me(), migration.nonce);
+        if migration.state == State::Open && migration.source == cx.out.me() {
+            party.note(What::Opened, None, cx.view.running_since_us);
         }
-        vec![]
+        self.join(cx, party);
+        Some(self.follow(cx, migration))
     }
 
     /// Returns the engine of this node's part in `migration`. If it has a part and cannot take it, it says so.
@@ -198,18 +195,15 @@ impl HandOvers {
         running.is_some_and(|(id, migration)| self.began_in == Some(*id) && open(migration))
     }
 
-    /// Takes in a source's invitation.
-    pub(in crate::seat) fn handle_start(
+    /// Takes in a source's invitation; returns whether this node follows it now.
+    pub(in crate::seat) fn accept(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         message: HandOver,
         readiness: Readiness,
-    ) -> Vec<Action> {
-        let HandOver { migration: id, from, body: Body::Start { terms, nonce }, .. } = message
-        else {
-            return vec![];
-        };
-        let start = Action::Drive(Event::Peer { from, message: PeerMessage::Start });
+    ) -> bool {
+        let (id, from) = (message.migration, message.from);
+        let Body::Start { terms, nonce } = message.body else { return false };
         let terms = Terms { id, source: from, ..terms };
         let log = &cx.view.log;
         // Only the log makes this node follow the switch, and shows whether it may decline.
@@ -220,7 +214,7 @@ impl HandOvers {
                 self.keep_early(cx, message)
             }
             // The log may have been quicker than the source.
-            Some(ours) if ours == id && self.is(Side::Target) => return vec![start],
+            Some(ours) if ours == id && self.is(Side::Target) => return true,
             // The last migration is over, or this one could not have opened: only the log is late here.
             Some(ours) if ours < id => self.keep_early(cx, message),
             Some(ours) => {
@@ -238,12 +232,13 @@ impl HandOvers {
             None if self.rivals.hesitates(cx, id) => self.keep_early(cx, message),
             None => match take_place(cx.out, &terms, readiness.objection) {
                 Ok(()) => {
-                    return vec![self.join_invited(cx, terms, nonce), start, Action::FollowLog];
+                    self.join_invited(cx, terms, nonce);
+                    return true;
                 }
                 Err(reason) => self.decline(cx, &terms, reason),
             },
         }
-        vec![]
+        false
     }
 
     fn decline(&mut self, cx: &mut Cx<'_, impl Io>, terms: &Terms, reason: String) {
@@ -253,7 +248,7 @@ impl HandOvers {
     }
 
     /// Takes part as a candidate that was invited; names itself, if the switch is to tell the others of it.
-    fn join_invited(&mut self, cx: &mut Cx<'_, impl Io>, terms: Terms, nonce: u64) -> Action {
+    fn join_invited(&mut self, cx: &mut Cx<'_, impl Io>, terms: Terms, nonce: u64) {
         let me = cx.out.me();
         let mut party = Party::new(Engine::target(terms, me), me, nonce);
         let short_id = party.short_id(me).filter(|_| self.tells_controllers);
@@ -261,10 +256,10 @@ impl HandOvers {
         if let Some(id) = short_id.filter(|_| party.engine.marks_by_role()) {
             cx.sending(Right::Party).write(&Message::ShortId(id));
         }
-        self.join(cx, party)
+        self.join(cx, party);
     }
 
-    fn join(&mut self, cx: &mut Cx<'_, impl Io>, mut party: Party) -> Action {
+    fn join(&mut self, cx: &mut Cx<'_, impl Io>, mut party: Party) {
         let out = &mut *cx.out;
         // A source that cuts when it loses its role can answer nothing afterwards.
         party.finishes_backlog = !party.engine.terms().protocol.table().needs_role_status()
@@ -274,7 +269,6 @@ impl HandOvers {
             party.late.clone_from(&cx.view.log.late);
         }
         out.report(SeatEvent::Joined(self.party.insert(party)));
-        Action::Joined
     }
 
     /// Keeps a message about a migration that this node is no party of yet: it will be, once its log tells of it.

@@ -1,18 +1,13 @@
-//! Sends the markers of a hand-over, and decides what each one that comes in means.
+//! Sends the markers of a hand-over, and recognises their other forms.
 
-use super::{Action, HandOvers};
+use super::HandOvers;
 use crate::NodeId;
-use crate::engine::{Event, Side, SwitchEvent};
-use crate::gate::Order;
+use crate::engine::Side;
 use crate::ownership::{AbortReason, Op};
 use crate::seat::cx::Cx;
 use crate::seat::requests::Request;
-use crate::seat::{Body, Forger, Io, Marker, Refused, Right, SeatEvent, Timer, refused};
+use crate::seat::{Body, Io, Marker, Refused, Right, SeatEvent, refused};
 use openflow::{ControllerStatus, ErrorCode, FlowRemoved, Message};
-use std::time::Duration;
-
-/// How long a marker may come before its migration is in this node's log.
-const EARLY: Duration = Duration::from_secs(1);
 
 impl HandOvers {
     pub(super) fn write_marker(
@@ -26,36 +21,6 @@ impl HandOvers {
         {
             cx.exit.requests.record(xid, Request::Marker);
         }
-    }
-
-    /// Takes in a marker, wherever it came from.
-    pub(crate) fn handle_marker(&self, cx: &mut Cx<'_, impl Io>, marker: Marker) -> Vec<Action> {
-        let is_ours = self.expects(&marker);
-        if is_ours && cx.gate.is_suspended() {
-            // Without a lease this node has not answered all that came before: that is no cut yet.
-            vec![Action::Hold(marker)]
-        } else if is_ours {
-            vec![Action::Drive(Event::Switch(SwitchEvent::Marker { of: marker.target }))]
-        } else if self.id() == Some(marker.migration) {
-            cx.out.report(SeatEvent::ForgedMarker(Forger::Controller));
-            vec![]
-        } else if !cx.view.log.may_yet_join(marker.migration) {
-            vec![]
-        } else if cx.gate.is_open() {
-            // This node is no party of its migration yet, and what follows may be another's.
-            cx.out.set_timer(Timer::Early, EARLY);
-            vec![Action::Gate(Order::Shadow), Action::Hold(marker)]
-        } else {
-            vec![Action::Hold(marker)]
-        }
-    }
-
-    /// Takes in that the log should have told of an early marker's migration by now; returns whether one waits in vain.
-    pub(crate) fn has_stray_marker(&self, cx: &mut Cx<'_, impl Io>) -> bool {
-        if self.party.is_some() {
-            cx.out.set_timer(Timer::Early, EARLY);
-        }
-        self.party.is_none() && cx.gate.marker_waits()
     }
 
     /// Records that this node answers past `marker`, which is no cut any more.

@@ -21,10 +21,9 @@ use super::cx::Cx;
 use super::requests::{Request, Requests};
 use super::{Body, Cut, HandOver, Io, Marker, Refused, Right, SeatEvent, Timer, roles};
 use crate::delivery::buffer::Run;
-use crate::engine::{self, Outcome, PeerMessage, Proposal, Side, Standing, SwitchEvent};
-use crate::gate::Order;
+use crate::engine::{self, Outcome, Proposal, Side, Standing, SwitchEvent};
 use crate::ownership::{Level, Migration, Op};
-use crate::protocol::Fact;
+use crate::protocol::{Fact, Table};
 use crate::report::What;
 use crate::{MigrationId, NodeId, Token};
 use openflow::{ErrorCode, Message, Role};
@@ -46,7 +45,7 @@ pub(super) struct HandOvers {
     early: Vec<HandOver>,
     /// Steps that wait for answers, for the applications' state, or for the lease.
     put_off: Vec<engine::Action>,
-    rivals: rivals::Rivals,
+    pub(super) rivals: rivals::Rivals,
     /// Whether the switch tells controllers of each other: it has done so.
     tells_controllers: bool,
 }
@@ -54,32 +53,6 @@ pub(super) struct HandOvers {
 /// What the further decisions of [`HandOvers`] depend on.
 pub(super) type HandOverKey<'a> =
     (Option<PartyKey<'a>>, Option<MigrationId>, &'a [HandOver], &'a [engine::Action]);
-
-/// What the seat must do for a hand-over. It finishes each action, with all that follows from it, before the next.
-pub(super) enum Action {
-    /// Feeds the engine.
-    Drive(engine::Event),
-    /// Leaves the roles to the new party.
-    Joined,
-    /// Reads the log again.
-    FollowLog,
-    /// Changes what becomes of packet-ins.
-    Gate(Order),
-    /// Lets a marker wait in its place among the packet-ins.
-    Hold(Marker),
-    /// Takes in the packet-ins that another party could not finish.
-    TakeOver(Vec<Run>),
-    /// Sends commands again that the switch has refused, once this node answers.
-    Resend(Vec<Message>),
-    /// Calls [`HandOvers::tell`] with what the other parts hand over.
-    Tell(NodeId, PeerMessage),
-    /// Records that these commands of this node have not taken effect, and whether another party has got them.
-    DoubtAnswers { refused: Vec<Message>, is_handed_over: bool },
-    /// Goes on as the owner, in this role.
-    Won(Role),
-    /// Leaves the switch to another node.
-    Lost,
-}
 
 /// Time after which a winner looks whether the switch still agrees.
 const LOOK_SOON: Duration = Duration::from_millis(250);
@@ -106,6 +79,20 @@ impl HandOvers {
         self.party().is_some_and(|party| party.engine.side() == side)
     }
 
+    /// Returns whether this node is the party that gives the switch away.
+    pub(super) fn gives(&self) -> bool {
+        self.is(Side::Source) || self.is(Side::Keeper)
+    }
+
+    pub(super) fn knows(&self, fact: Fact) -> bool {
+        self.party().is_some_and(|party| party.engine.knows(fact))
+    }
+
+    /// Returns whether the hand-over's protocol has a property.
+    pub(super) fn follows(&self, property: fn(&Table) -> bool) -> bool {
+        self.party().is_some_and(|party| property(party.engine.terms().protocol.table()))
+    }
+
     /// Returns whether this node is a target that has answered nothing yet.
     pub(super) fn is_waiting_target(&self) -> bool {
         self.is(Side::Target) && self.party().is_some_and(|party| !party.has_released)
@@ -123,7 +110,7 @@ impl HandOvers {
 
     /// Returns whether another party has handed over what it could not finish, and this one has yet to answer it.
     pub(super) fn has_unanswered_rest(&self) -> bool {
-        self.party().is_some_and(|party| party.has_rest() && !party.has_released)
+        self.party().is_some_and(|party| party.has_rest && !party.has_released)
     }
 
     /// Returns whether a replay takes the place of that rest.
@@ -133,13 +120,9 @@ impl HandOvers {
 
     /// Decides that, when the rest has come for the first time. A deposed source may have no rest but refused changes of state.
     pub(super) fn plan_rest(&mut self, can_replay: bool, lacks_state: bool) {
-        let is_deposed = |party: &Party| party.engine.terms().protocol.table().needs_role_status();
-        if let Some(party) = self
-            .party
-            .as_mut()
-            .filter(|party| party.has_rest() || (lacks_state && is_deposed(party)))
-        {
-            mark!(direct_move_leaves_only_refused_changes, can_replay && !party.has_rest());
+        let has_refused_changes = lacks_state && self.follows(Table::needs_role_status);
+        if let Some(party) = self.party.as_mut().filter(|it| it.has_rest || has_refused_changes) {
+            mark!(direct_move_leaves_only_refused_changes, can_replay && !party.has_rest);
             party.replays_rest.get_or_insert(can_replay);
         }
     }
@@ -159,10 +142,8 @@ impl HandOvers {
     /// Returns whether another master has come between a source that cuts by its role and this target.
     pub(super) fn follows_stranger(&self) -> bool {
         self.is(Side::Target)
-            && self.party().is_some_and(|Party { engine, .. }| {
-                engine.terms().protocol.table().needs_role_status()
-                    && engine.token() != engine.terms().token
-            })
+            && self.follows(Table::needs_role_status)
+            && self.party().is_some_and(|it| it.engine.token() != it.engine.terms().token)
     }
 
     pub(super) fn cut_of_source(&self) -> Option<Cut> {
@@ -240,9 +221,7 @@ impl HandOvers {
 
     /// Returns whether this node is a target that has asked for the last checkpoint of migration `id`, and waits for it.
     pub(super) fn awaits_last(&self, id: MigrationId) -> bool {
-        self.party().is_some_and(|Party { engine, .. }| {
-            engine.id() == id && engine.knows(Fact::Copied) && !engine.has_all()
-        })
+        self.id() == Some(id) && self.knows(Fact::Copied) && !self.knows(Fact::Ended)
     }
 
     /// Returns the memory of the backlog that is arriving.
@@ -301,13 +280,13 @@ impl HandOvers {
     pub(super) fn cuts_after_commit(&self, step: &engine::Action) -> bool {
         matches!(step, engine::Action::SendMarker { .. })
             && self.is(Side::Target)
-            && self.party().is_some_and(|party| party.engine.knows(Fact::Committed))
+            && self.knows(Fact::Committed)
     }
 
-    /// Carries out a step of the engine; returns what the other parts must do for it.
-    pub(super) fn apply(&mut self, cx: &mut Cx<'_, impl Io>, step: engine::Action) -> Vec<Action> {
-        cx.out.report(SeatEvent::Step(&step));
+    /// Carries out a step of the engine, unless that concerns another part.
+    pub(super) fn apply(&mut self, cx: &mut Cx<'_, impl Io>, step: engine::Action) {
         match step {
+            engine::Action::Tell { .. } | engine::Action::Gate(_) | engine::Action::Over(_) => {}
             engine::Action::AskRole { role, token } => self.ask_role(cx, role, token),
             engine::Action::SendMarker { of } => self.write_marker(cx, of, Marker::packet_out),
             engine::Action::PlantFlow => self.write_marker(cx, cx.out.me(), Marker::plant),
@@ -318,9 +297,7 @@ impl HandOvers {
                     cx.exit.requests.record(xid, Request::Barrier(barrier));
                 }
             }
-            engine::Action::Tell { to, message } => return vec![Action::Tell(to, message)],
             engine::Action::Propose(proposal) => self.propose(cx, proposal),
-            engine::Action::Gate(order) => return vec![Action::Gate(order)],
             engine::Action::SetTimer(timer @ engine::Timer::Forward)
                 if self.party().is_some_and(|it| it.engine.lacks_marker()) =>
             {
@@ -332,9 +309,7 @@ impl HandOvers {
             }
             engine::Action::SetTimer(timer) => restart(cx.out, timer),
             engine::Action::ClearTimer(timer) => cx.out.clear_timer(Timer::Engine(timer)),
-            engine::Action::Over(outcome) => return self.leave(cx, outcome),
         }
-        vec![]
     }
 
     fn ask_role(&mut self, cx: &mut Cx<'_, impl Io>, role: Role, token: Token) {
@@ -381,10 +356,10 @@ impl HandOvers {
         cx.out.propose(op);
     }
 
-    /// A hand-over is over for this node: back to what the log says.
-    fn leave(&mut self, cx: &mut Cx<'_, impl Io>, outcome: Outcome) -> Vec<Action> {
-        let was_source = self.is(Side::Source) || self.is(Side::Keeper);
-        let Some(party) = self.party.take() else { return vec![] };
+    /// Ends this node's part in the hand-over; returns the commands that the switch has refused.
+    pub(super) fn leave(&mut self, cx: &mut Cx<'_, impl Io>, outcome: Outcome) -> Vec<Message> {
+        let has_won = outcome == Outcome::Done && !self.gives();
+        let Some(party) = self.party.take() else { return Vec::new() };
         self.put_off.clear();
         cx.exit.requests.forget(|it| {
             matches!(it, Request::Barrier(_) | Request::Finish | Request::PartyRole(_))
@@ -395,27 +370,14 @@ impl HandOvers {
         for timer in engine::Timer::ALL {
             cx.out.clear_timer(Timer::Engine(timer));
         }
-        let mut actions = Vec::new();
-        if !party.refused.is_empty() && !cx.gate.is_open() {
-            actions.push(match outcome {
-                Outcome::Aborted => Action::Resend(party.refused.clone()),
-                Outcome::Done | Outcome::Lost => Action::DoubtAnswers {
-                    refused: party.refused.clone(),
-                    is_handed_over: was_source,
-                },
-            });
-        }
-        if outcome == Outcome::Done && !was_source {
-            actions.push(Action::Won(party.engine.role()));
+        if has_won {
             // Not every switch tells when another controller has taken it meanwhile.
             cx.out.set_timer(Timer::Look, LOOK_SOON);
-        } else if outcome != Outcome::Aborted {
-            actions.push(Action::Lost);
         }
         // The log may have the switch's next migration already: what it wants comes before any claim as an owner,
         // which would be a cut of its own.
         cx.out.nudge();
-        actions
+        party.refused
     }
 }
 

@@ -47,7 +47,7 @@ pub struct Party {
     /// That state, if changes are to follow.
     pub(super) copy: Option<Vec<u8>>,
     /// Whether another party has handed over packet-ins that it could not finish.
-    has_rest: bool,
+    pub(super) has_rest: bool,
     /// Whether this party has begun to answer as the winner.
     pub(super) has_released: bool,
     /// Whether this party answers the rest anew from its copies, once it has decided that.
@@ -166,7 +166,8 @@ impl Party {
         if self.engine.has_all() {
             return Vec::new();
         }
-        self.take_account(account);
+        self.report.shadowed = account.shadowed;
+        self.report.marks.splice(0..0, account.marks);
         self.cut_of_source.get_or_insert_default();
         backlog
     }
@@ -194,16 +195,6 @@ impl Party {
             self.refused.extend(commands);
         }
         packets
-    }
-
-    pub(super) fn has_rest(&self) -> bool {
-        self.has_rest
-    }
-
-    /// Takes in the source's part of the report.
-    fn take_account(&mut self, account: Account) {
-        self.report.shadowed = account.shadowed;
-        self.report.marks.splice(0..0, account.marks);
     }
 
     /// Returns how long the answer of candidate `of` has taken, up to now.

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// What a candidate knows of the waiting times in its newest race.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Rivals {
+pub(in crate::seat) struct Rivals {
     race: MigrationId,
     /// The wait at this node. It is read once, so that all candidates compare the same figures.
     own_ms: u32,
@@ -47,7 +47,7 @@ impl Rivals {
     }
 
     /// Takes in a rival's figure, and replies if that is busy; returns whether this node may be waiting for it.
-    pub(super) fn handle_wait(
+    pub(in crate::seat) fn handle_wait(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         id: MigrationId,

@@ -1,9 +1,9 @@
 //! What parties tell each other: the engine's messages, with the state and the packet-ins that they carry.
 
-use super::{Action, HandOvers, Party, restart};
+use super::{HandOvers, Party, restart};
 use crate::delivery::buffer::{Origin, Run};
 use crate::delivery::{Delivery, Name, Position};
-use crate::engine::{Event, PeerMessage, Side, Timer};
+use crate::engine::{PeerMessage, Side, Timer};
 use crate::ownership::Level;
 use crate::protocol::Fact;
 use crate::report::{Message as Kind, What};
@@ -20,38 +20,21 @@ const CHUNK: usize = 256 << 10;
 const JITTER_US: u64 = 3_000;
 
 impl HandOvers {
-    /// Takes in what another party says, apart from an invitation. State that has come in goes to `app`.
+    /// Takes in what another party says, apart from an invitation. State that has come in goes to `app`. Returns the message for the
+    /// engine, and with a last word the packet-ins that the party could not finish.
     pub(crate) fn handle_peer(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         message: HandOver,
         app: &mut impl App,
-    ) -> Vec<Action> {
+    ) -> Option<(PeerMessage, Option<Vec<Run>>)> {
         let (id, from) = (message.migration, message.from);
-        if let Body::Waiting { wait_ms } = message.body {
-            let may_start = self.rivals.handle_wait(cx, id, from, wait_ms);
-            return Vec::from_iter(may_start.then_some(Action::FollowLog));
-        }
         let Some(party) = self.party.as_mut().filter(|party| party.id() == id) else {
             self.keep_early(cx, message);
-            return vec![];
+            return None;
         };
-        let drive = |message| Action::Drive(Event::Peer { from, message });
         let is_last = matches!(message.body, Body::Last { .. });
         let message = match message.body {
-            // These go to other handlers.
-            Body::Start { .. }
-            | Body::Unplugged(_)
-            | Body::Late(_)
-            | Body::Guest(_)
-            | Body::WantCheckpoint
-            | Body::Unconfirmed
-            | Body::Overloaded(_)
-            | Body::Marked
-            | Body::Copies(_)
-            | Body::App(_)
-            | Body::Waiting { .. }
-            | Body::Earlier(_) => None,
             Body::Refuse(reason) => Some(PeerMessage::Refuse(reason)),
             Body::Ready { load } => {
                 let probe_us = party.probe_us(from, cx.out.leader_us());
@@ -72,7 +55,6 @@ impl HandOvers {
                 }
                 None
             }
-            Body::Heartbeat(_) => None,
             Body::Taken => Some(PeerMessage::Taken),
             Body::Nothing => {
                 mark!(source_without_cut_leaves_refused_answers, !party.kept.is_empty());
@@ -129,18 +111,19 @@ impl HandOvers {
                 } else {
                     PeerMessage::End
                 };
-                return vec![Action::TakeOver(party.take_over(account, backlog)), drive(message)];
+                return Some((message, Some(party.take_over(account, backlog))));
             }
             Body::End(account) => {
                 party.take_over(account, vec![]);
                 Some(PeerMessage::End)
             }
             Body::Rest(account) => {
-                let rest = party.take_over(account, vec![]);
-                return vec![Action::TakeOver(rest), drive(PeerMessage::Rest)];
+                return Some((PeerMessage::Rest, Some(party.take_over(account, vec![]))));
             }
+            // A heartbeat says nothing, and the seat routes all else to other parts.
+            _ => None,
         };
-        message.map(drive).into_iter().collect()
+        Some((message?, None))
     }
 
     /// Sends a message of the engine, after the state of `app` and all else that belongs to it. `earlier` are the

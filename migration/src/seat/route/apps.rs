@@ -282,6 +282,11 @@ impl<A: App> Seat<A> {
         }
     }
 
+    /// Returns whether the source's last changes of the state are still to come.
+    pub(super) fn awaits_state(&self) -> bool {
+        self.app_state().is_some_and(Replica::awaits)
+    }
+
     pub(super) fn leads_apps(&self) -> bool {
         self.apps.as_ref().is_some_and(|apps| apps.leads())
     }

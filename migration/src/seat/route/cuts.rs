@@ -2,7 +2,7 @@
 
 use crate::engine::Side;
 use crate::ownership::Level;
-use crate::protocol::Fact;
+use crate::protocol::{Fact, Table};
 use crate::seat::cx::cx;
 use crate::seat::hand_over::encode;
 use crate::seat::{Body, Cut, Io, Seat, Timer};
@@ -23,8 +23,7 @@ impl<A: App> Seat<A> {
     }
 
     fn cuts_by_role(&self) -> bool {
-        self.party()
-            .is_some_and(|party| party.engine().terms().protocol.table().needs_role_status())
+        self.hand_over.follows(Table::needs_role_status)
     }
 
     /// Takes in that a source has sent its rest. Open vSwitch sends a slave without copies only what it had queued for the master,
@@ -52,7 +51,7 @@ impl<A: App> Seat<A> {
     /// Returns where this node has cut, if it has.
     pub(super) fn cut(&self) -> Option<Cut> {
         // Until the engine has heard of the cut, the gate cannot tell what lies after it.
-        let is_known = self.party()?.engine().knows(Fact::Marked);
+        let is_known = self.hand_over.knows(Fact::Marked);
         self.cuts.of(self.hand_over.marker()?, self.gate.since_cut().take_while(|_| is_known))
     }
 

@@ -230,7 +230,7 @@ impl<A: App> Seat<A> {
         let has_changes =
             commands.iter().filter_map(Checkpoint::sent_by).any(|it| !it.1.is_empty());
         self.delivery.leave_refused(commands);
-        if has_changes && self.rewind == Rewind::Off && !self.delivery.knows_position() {
+        if has_changes && self.rewind == Rewind::Off && !self.delivery.copies().is_in_step() {
             mark!(state_has_refused_changes, self.app_state().is_some_and(|it| it.is_current()));
             self.apps.iter_mut().for_each(|apps| apps.doubt_state());
         }
@@ -240,8 +240,7 @@ impl<A: App> Seat<A> {
     pub(super) fn send_due_checkpoint(&mut self, out: &mut impl Io) {
         self.flush(out);
         // The position would be ahead of the state that the standbys have.
-        let lacks_state = self.app_state().is_some_and(|state| state.awaits());
-        if self.delivery.is_due_now(self.exit.has_guest) && !lacks_state {
+        if self.delivery.is_due_now(self.exit.has_guest) && !self.awaits_state() {
             out.look_at_clock();
             if self.gate.may_write(out) {
                 self.send_checkpoint(out);
@@ -258,7 +257,8 @@ impl<A: App> Seat<A> {
     pub(super) fn handle_checkpoint(&mut self, out: &mut impl Io, mut checkpoint: Checkpoint) {
         // The source's last word may overtake its checkpoints, and the winner's copies then begin after their positions.
         if self.hand_over.has_succeeded(checkpoint.by) {
-            let passed = checkpoint.answered.take_if(|at| !self.delivery.has_position(*at));
+            let passed =
+                checkpoint.answered.take_if(|at| self.delivery.copies().find(*at).is_none());
             mark!(checkpoint_of_source_comes_late, passed.is_some() && !self.gate.is_open());
         }
         let due = self.delivery.handle(cx!(self, out), checkpoint);

@@ -1,53 +1,81 @@
-//! Routes the messages of other nodes, and the actions of a hand-over.
+//! Routes the messages of other nodes, and the steps of a hand-over.
 
 use crate::delivery::buffer::Run;
-use crate::engine::{self, PeerMessage, Side, SwitchEvent};
+use crate::engine::{Action, Event, Outcome, PeerMessage, Side, SwitchEvent};
 use crate::gate::{Mode, Order};
 use crate::protocol::Fact;
 use crate::reconcile::{self, Wanted};
 use crate::seat::apps::Apps;
 use crate::seat::cx::cx;
-use crate::seat::hand_over::{Action, Readiness, packets_of};
-use crate::seat::{Body, HandOver, Io, Marker, Seat};
+use crate::seat::hand_over::{Readiness, packets_of};
+use crate::seat::{Body, Forger, HandOver, Io, Marker, Seat, SeatEvent, Timer};
 use crate::{MigrationId, NodeId};
 use network::App;
 use openflow::Role;
+use std::time::Duration;
+
+/// How long a marker may come before its migration is in this node's log.
+const EARLY: Duration = Duration::from_secs(1);
 
 impl<A: App> Seat<A> {
     /// Takes in what another party says.
     pub fn handle_peer(&mut self, out: &mut impl Io, message: HandOver) {
-        let actions = match message.body {
+        let (id, from) = (message.migration, message.from);
+        match message.body {
             Body::WantCheckpoint => {
                 self.delivery.want();
-                return self.send_due_checkpoint(out);
+                self.send_due_checkpoint(out);
             }
-            Body::Copies(note) => return self.handle_copies_note(out, message.from, note),
-            Body::App(note) => return self.handle_app_note(out, message.from, note),
-            Body::Overloaded(room) => return self.handle_overloaded(out, message.migration, room),
-            Body::Marked => return self.handle_marked(out, message.migration, message.from),
-            Body::Earlier(frames) => return self.take_earlier(out, message.migration, frames),
-            Body::Ending(ref ending)
-                if !ending.is_rest
-                    && self.must_compare_later(out, message.migration, ending.cut) =>
-            {
-                return self.hand_over.put_message_off(message);
+            Body::Copies(note) => self.handle_copies_note(out, from, note),
+            Body::App(note) => self.handle_app_note(out, from, note),
+            Body::Overloaded(room) => self.handle_overloaded(out, id, room),
+            Body::Marked => self.handle_marked(out, id, from),
+            Body::Earlier(frames) => self.take_earlier(out, id, frames),
+            Body::Waiting { wait_ms } => {
+                if self.hand_over.rivals.handle_wait(cx!(self, out), id, from, wait_ms) {
+                    self.follow_log(out);
+                }
+            }
+            Body::Ending(ref it) if !it.is_rest && self.must_compare_later(out, id, it.cut) => {
+                self.hand_over.put_message_off(message)
             }
             Body::LocalState { last: true, .. } if self.awaits_copies(out) => {
-                return self.hand_over.put_message_off(message);
+                self.hand_over.put_message_off(message)
             }
-            Body::Last { .. } => return self.handle_last(out, message),
-            Body::Start { .. } => {
-                let readiness = self.readiness(out);
-                self.hand_over.handle_start(cx!(self, out), message, readiness)
+            Body::Last { .. } => self.handle_last(out, message),
+            Body::Start { .. } => self.handle_start(out, message),
+            _ => self.hear_party(out, message),
+        }
+    }
+
+    fn handle_start(&mut self, out: &mut impl Io, message: HandOver) {
+        let (from, is_new, readiness) = (message.from, self.party().is_none(), self.readiness(out));
+        let start = Event::Peer { from, message: PeerMessage::Start };
+        match self.hand_over.accept(cx!(self, out), message, readiness) {
+            true if is_new => {
+                self.begin_party(out, start);
+                self.follow_log(out);
             }
-            _ => self.hand_over.handle_peer(cx!(self, out), message, &mut self.app),
-        };
-        self.apply(out, actions);
+            true => self.drive(out, start),
+            false => {}
+        }
+    }
+
+    pub(super) fn hear_party(&mut self, out: &mut impl Io, message: HandOver) {
+        let from = message.from;
+        let heard = self.hand_over.handle_peer(cx!(self, out), message, &mut self.app);
+        let Some((message, rest)) = heard else { return };
+        if let Some(packets) = rest {
+            self.pace.count(packets.len() as u64);
+            self.gate.take_over(packets);
+            self.hand_over.plan_rest(self.can_replay_rest(), self.awaits_state());
+        }
+        self.drive(out, Event::Peer { from, message });
     }
 
     /// Takes in that messages to or from `node` were dropped.
     pub fn handle_lost_peer(&mut self, out: &mut impl Io, node: NodeId) {
-        self.drive(out, engine::Event::PeerLost(node));
+        self.drive(out, Event::PeerLost(node));
     }
 
     /// Takes in that a stream to or from the source of migration `id` has broken, and works again. It matters below the sixth level.
@@ -98,17 +126,24 @@ impl<A: App> Seat<A> {
             return;
         }
         let readiness = self.readiness(out);
-        let actions = self.hand_over.join_running(cx!(self, out), readiness);
-        if actions.is_empty() {
-            return;
-        }
-        self.apply(out, actions);
+        let Some(first) = self.hand_over.join_running(cx!(self, out), readiness) else { return };
+        self.begin_party(out, first);
         self.handle_early(out);
         if self.hand_over.is(Side::Source) && self.gate.marker_waits() {
             // Up to the marker it is this node's as before; the engine hears of the marker in its place. A keeper hands all of
             // it over instead.
             self.order(out, Order::Release);
         }
+    }
+
+    /// Leaves the roles to the new party, and gives its engine the `first` event.
+    fn begin_party(&mut self, out: &mut impl Io, first: Event) {
+        self.reconcile(out, reconcile::Event::Wanted(Wanted::HandsOff));
+        self.announce_overload(out);
+        if self.hand_over.is(Side::Source) {
+            self.delivery.brief_candidates(cx!(self, out));
+        }
+        self.drive(out, first);
     }
 
     pub(super) fn handle_marker(&mut self, out: &mut impl Io, marker: Marker) {
@@ -121,12 +156,37 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn cut_at(&mut self, out: &mut impl Io, marker: Marker) {
-        let actions = self.hand_over.handle_marker(cx!(self, out), marker);
-        self.apply(out, actions);
+        let is_ours = self.hand_over.expects(&marker);
+        if is_ours && !self.gate.is_suspended() {
+            self.drive_by_switch(out, SwitchEvent::Marker { of: marker.target });
+        } else if is_ours {
+            // Without a lease this node has not answered all that came before: that is no cut yet.
+            self.gate.hold(Run::of_marker(marker));
+        } else if self.hand_over.id() == Some(marker.migration) {
+            out.report(SeatEvent::ForgedMarker(Forger::Controller));
+        } else if self.view.log.may_yet_join(marker.migration) {
+            // This node is no party of its migration yet, and what follows may be another's.
+            if self.gate.is_open() {
+                out.set_timer(Timer::Early, EARLY);
+                self.order(out, Order::Shadow);
+            }
+            self.gate.hold(Run::of_marker(marker));
+        }
+    }
+
+    /// Answers past an early marker whose migration the log should have shown by now.
+    pub(super) fn pass_stray_marker(&mut self, out: &mut impl Io) {
+        if self.party().is_some() {
+            out.set_timer(Timer::Early, EARLY);
+        } else if let Some(marker) = self.gate.remove_markers() {
+            out.report(SeatEvent::StrayMarker);
+            self.hand_over.pass(marker);
+            self.order(out, Order::Release);
+        }
     }
 
     /// Feeds the hand-over's engine and carries out what it wants.
-    pub(super) fn drive(&mut self, out: &mut impl Io, event: engine::Event) {
+    pub(super) fn drive(&mut self, out: &mut impl Io, event: Event) {
         let differs = |theirs| self.cut().is_some_and(|ours| ours.differs_from(theirs));
         let has_diverged = self.hand_over.cut_of_source().is_some_and(differs);
         let divergence = has_diverged.then(|| self.note_divergence(out)).flatten();
@@ -138,10 +198,10 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn drive_by_switch(&mut self, out: &mut impl Io, event: SwitchEvent) {
-        self.drive(out, engine::Event::Switch(event));
+        self.drive(out, Event::Switch(event));
     }
 
-    pub(super) fn take_step(&mut self, out: &mut impl Io, step: engine::Action) {
+    pub(super) fn take_step(&mut self, out: &mut impl Io, step: Action) {
         if self.is_too_early(out, &step) {
             return self.hand_over.put_step_off(step);
         }
@@ -149,52 +209,46 @@ impl<A: App> Seat<A> {
         if step.confirms() && !self.gate.is_open() {
             self.apps.iter_mut().for_each(|apps| apps.restart());
         }
-        let joins =
-            matches!(step, engine::Action::AskRole { role: Role::Equal | Role::Master, .. });
-        let actions = self.hand_over.apply(cx!(self, out), step);
-        if joins && self.hand_over.is_waiting_target() {
-            mark!(winner_has_seen_no_checkpoint, self.delivery.lacks_positions());
-            self.delivery.send_first(cx!(self, out));
+        out.report(SeatEvent::Step(&step));
+        match step {
+            Action::Tell { to, message } => self.tell_party(out, to, message),
+            Action::Gate(order) => self.order(out, order),
+            Action::Over(outcome) => self.end_party(out, outcome),
+            Action::AskRole { role: Role::Equal | Role::Master, .. }
+                if self.hand_over.is_waiting_target() =>
+            {
+                self.hand_over.apply(cx!(self, out), step);
+                mark!(winner_has_seen_no_checkpoint, self.delivery.lacks_positions());
+                self.delivery.send_first(cx!(self, out));
+            }
+            step => self.hand_over.apply(cx!(self, out), step),
         }
-        self.apply(out, actions);
     }
 
-    pub(super) fn apply(&mut self, out: &mut impl Io, actions: Vec<Action>) {
-        for action in actions {
-            match action {
-                Action::Drive(event) => self.drive(out, event),
-                Action::Joined => {
-                    self.reconcile(out, reconcile::Event::Wanted(Wanted::HandsOff));
-                    self.announce_overload(out);
-                    if self.hand_over.is(Side::Source) {
-                        self.delivery.brief_candidates(cx!(self, out));
-                    }
-                }
-                Action::FollowLog => self.follow_log(out),
-                Action::Gate(order) => self.order(out, order),
-                Action::Hold(marker) => self.gate.hold(Run::of_marker(marker)),
-                Action::TakeOver(packets) => {
-                    self.pace.count(packets.len() as u64);
-                    self.gate.take_over(packets);
-                    let lacks_state = self.app_state().is_some_and(|state| state.awaits());
-                    self.hand_over.plan_rest(self.can_replay_rest(), lacks_state);
-                }
-                Action::Tell(to, message) => self.tell_party(out, to, message),
-                Action::Resend(commands) => self.gate.add_unsent(commands),
-                Action::DoubtAnswers { refused, is_handed_over } => {
-                    self.end_rewind(out, true);
-                    if is_handed_over {
-                        self.delivery.leave_refused(refused);
-                    } else {
-                        mark!(loser_has_refused_answers, !refused.is_empty());
-                        self.stop_leading(out);
-                        self.abandon(out, &refused);
-                        self.leave_refused(refused);
-                    }
-                }
-                Action::Won(role) => self.roles.assume(role, self.view.log.token),
-                Action::Lost => self.disown(out),
+    /// A hand-over is over for this node: back to what the log says.
+    fn end_party(&mut self, out: &mut impl Io, outcome: Outcome) {
+        let Some(role) = self.party().map(|party| party.engine().role()) else { return };
+        let has_given = self.hand_over.gives();
+        let refused = self.hand_over.leave(cx!(self, out), outcome);
+        match outcome {
+            _ if refused.is_empty() || self.gate.is_open() => {}
+            Outcome::Aborted => self.gate.add_unsent(refused),
+            _ if has_given => {
+                self.end_rewind(out, true);
+                self.delivery.leave_refused(refused);
             }
+            _ => {
+                mark!(loser_has_refused_answers);
+                self.end_rewind(out, true);
+                self.stop_leading(out);
+                self.abandon(out, &refused);
+                self.leave_refused(refused);
+            }
+        }
+        match outcome {
+            Outcome::Done if !has_given => self.roles.assume(role, self.view.log.token),
+            Outcome::Done | Outcome::Lost => self.disown(out),
+            Outcome::Aborted => {}
         }
     }
 
@@ -208,8 +262,7 @@ impl<A: App> Seat<A> {
 
     fn tell_party(&mut self, out: &mut impl Io, to: NodeId, message: PeerMessage) {
         // Another master has ended this node's stream, perhaps before the marker, so the winner must replay.
-        let is_cut_short = self.delivery.awaits_role()
-            && self.party().is_some_and(|it| it.engine().knows(Fact::Demoted));
+        let is_cut_short = self.delivery.awaits_role() && self.hand_over.knows(Fact::Demoted);
         let message = if is_cut_short && matches!(message, PeerMessage::End | PeerMessage::Last) {
             self.abandon(out, self.party().map_or(&[], |party| party.refused()));
             PeerMessage::Nothing

@@ -3,6 +3,7 @@
 use crate::delivery::Position;
 use crate::engine::{Event, PeerMessage};
 use crate::gate::Order;
+use crate::protocol::Table;
 use crate::seat::cx::cx;
 use crate::seat::{Body, HandOver, Io, Seat};
 use network::App;
@@ -11,12 +12,8 @@ use openflow::Role;
 impl<A: App> Seat<A> {
     /// Returns whether this node can tell from its copies what the source leaves unanswered. A guest answers long after a checkpoint.
     pub(super) fn has_copies(&self) -> bool {
-        self.delivery.is_in_step() && !(self.exit.has_guest && self.cuts_by_checkpoint())
-    }
-
-    fn cuts_by_checkpoint(&self) -> bool {
-        self.party()
-            .is_some_and(|party| party.engine().terms().protocol.table().cuts_by_checkpoint())
+        self.delivery.is_in_step()
+            && !(self.exit.has_guest && self.hand_over.follows(Table::cuts_by_checkpoint))
     }
 
     /// Returns whether a winner waits a moment to get in step, before it does without copies. Its source goes on answering.
@@ -24,7 +21,7 @@ impl<A: App> Seat<A> {
         let lacks =
             self.delivery.expects_copies() && !self.delivery.is_in_step() && !self.exit.has_guest;
         lacks
-            && self.cuts_by_checkpoint()
+            && self.hand_over.follows(Table::cuts_by_checkpoint)
             && self.hand_over.is_waiting_target()
             && self.may_lag(out)
     }
@@ -34,15 +31,13 @@ impl<A: App> Seat<A> {
         let backlog = self.gate.backlog();
         let is_placed =
             backlog.runs().all(|it| it.stamp().is_some_and(|it| it.position != Position::NONE));
-        let (after, sent) = match self
-            .delivery
-            .own_position()
-            .filter(|_| is_placed && !backlog.sheds())
-        {
+        let copies = self.delivery.copies();
+        let (after, sent) = match copies.own_position().filter(|_| is_placed && !backlog.sheds()) {
             Some(position) => (position, Vec::new()),
             None => {
                 mark!(last_checkpoint_comes_with_backlog, !backlog.is_empty());
-                (self.delivery.head(), backlog.iter().chain(self.gate.kept().cloned()).collect())
+                let head = copies.head().map_or(Position::NONE, |stamp| stamp.position);
+                (head, backlog.iter().chain(self.gate.kept().cloned()).collect())
             }
         };
         let checkpoint = self.delivery.send(cx!(self, out), Vec::new());
@@ -55,7 +50,7 @@ impl<A: App> Seat<A> {
         if !self.hand_over.awaits_last(message.migration) {
             return;
         }
-        if !self.delivery.has_checkpoint(checkpoint) {
+        if !self.delivery.copies().has_checkpoint(checkpoint) {
             return self.hand_over.put_message_off(message);
         }
         let Some(copies) = self.delivery.copies_after(after) else {
@@ -64,7 +59,7 @@ impl<A: App> Seat<A> {
             let event = self.note_divergence(out).unwrap_or(take_over);
             return self.drive(out, event);
         };
-        mark!(last_version_comes_before_the_state, self.app_state().is_some_and(|it| it.awaits()));
+        mark!(last_version_comes_before_the_state, self.awaits_state());
         self.order(out, Order::Cut);
         self.pace.count(copies.len() as u64);
         copies.into_iter().for_each(|copy| self.gate.hold(copy));
@@ -72,7 +67,6 @@ impl<A: App> Seat<A> {
         self.follow_role(out, Role::Master);
         self.view.show(out, |status| status.role = Role::Master);
         self.hand_over.note_last(out, left);
-        let actions = self.hand_over.handle_peer(cx!(self, out), message, &mut self.app);
-        self.apply(out, actions);
+        self.hear_party(out, message);
     }
 }

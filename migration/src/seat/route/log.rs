@@ -6,8 +6,9 @@ use crate::reconcile::{Event, Wanted};
 use crate::seat::cx::cx;
 use crate::seat::packets::check_lease;
 use crate::seat::roles::Change;
-use crate::seat::{Io, Seat, SeatEvent};
+use crate::seat::{Guarantees, Io, Seat, SeatEvent};
 use network::App;
+use openflow::Version;
 
 impl<A: App> Seat<A> {
     /// Looks at what the log says now, and follows.
@@ -105,8 +106,10 @@ impl<A: App> Seat<A> {
     }
 
     /// Shows what the switch lacks.
-    pub(super) fn show_guarantees(&mut self, out: &mut impl Io) {
-        let (before, guarantees) = (self.view.status.guarantees, self.roles.guarantees());
+    fn show_guarantees(&mut self, out: &mut impl Io) {
+        let (before, support) = (self.view.status.guarantees, self.roles.reconciler().support());
+        let generations = support.generations && self.exit.version > Version::V1_0;
+        let guarantees = Guarantees { roles: support.roles, generations, ..before };
         self.view.show(out, |status| status.guarantees = guarantees);
         if before.roles != guarantees.roles {
             self.follow_delivery(out);

@@ -21,7 +21,7 @@ impl<A: App> Seat<A> {
                 self.follow_rewind(out, checkpoint, Checkpoint::piece(packet));
             }
             // A winner that has yet to lead sends only the changes that the switch has refused its source.
-            if checkpoint.by != out.me() || self.app_state().is_some_and(|state| state.awaits()) {
+            if checkpoint.by != out.me() || self.awaits_state() {
                 self.follow_entry(out, packet);
             } else if let Some(apps) = &mut self.apps {
                 apps.hear_own_checkpoint(&*cx!(self, out), Checkpoint::piece(packet));
@@ -177,10 +177,8 @@ impl<A: App> Seat<A> {
         if !self.exit.bundles.is_open() && self.apps.is_none() {
             out.look_at_clock();
         }
-        let Some(packet) = held.packet().filter(|_| !self.delivery.is_answered(held.stamp()))
-        else {
-            return true;
-        };
+        let is_answered = held.stamp().is_some_and(|it| self.delivery.copies().is_answered(it));
+        let Some(packet) = held.packet().filter(|_| !is_answered) else { return true };
         self.process(out, packet, held.stamp(), held.origin(), right)
     }
 

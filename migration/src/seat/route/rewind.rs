@@ -25,7 +25,7 @@ impl<A: App> Seat<A> {
             self.apps.as_ref().map_or(self.gate.backlog().is_rationed(), |apps| apps.leads());
         if !is_paced || !self.delivery.can_replay_exactly() {
             self.end_rewind(out, false);
-        } else if !self.delivery.keeps_answered() {
+        } else if !self.delivery.copies().keeps_answered() {
             self.publish_state(out);
             self.flush(out);
             self.rewind = self.delivery.keep_answered().map_or(Rewind::Ready, Rewind::After);

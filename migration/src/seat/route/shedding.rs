@@ -35,7 +35,7 @@ impl<A: App> Seat<A> {
     pub fn waiting_bytes(&self) -> usize {
         self.hand_over.bytes()
             + self.gate.bytes()
-            + self.gate.backlog().bytes().max(self.delivery.bytes())
+            + self.gate.backlog().bytes().max(self.delivery.copies().bytes())
     }
 
     /// Changes the bytes of [`Settings::held`](crate::seat::Settings::held), from the next packet-in on.

@@ -53,9 +53,8 @@ impl<A: App> Seat<A> {
             },
             (Message::RoleStatus(status), _) => {
                 self.follow_role(out, status.role);
-                self.view.show(out, |shown| shown.role = status.role);
-                self.roles.learn_role_status();
-                self.show_guarantees(out);
+                self.view
+                    .show(out, |it| (it.role, it.guarantees.role_status) = (status.role, true));
                 if self.party().is_some() {
                     // At a target it may be late news of an earlier hand-over.
                     if !self.hand_over.is(Side::Target) {
@@ -144,7 +143,8 @@ impl<A: App> Seat<A> {
             }
             _ => {}
         }
-        let keeps = self.roles.keeps_generations();
+        // An id that does not follow claims says nothing about elections.
+        let keeps = self.roles.reconciler().support().generations;
         let generation = if keeps { generation_id } else { GenerationId::UNDEFINED };
         self.view.show(out, |status| (status.role, status.generation) = (role, generation));
     }
@@ -163,11 +163,10 @@ impl<A: App> Seat<A> {
             );
             let is_old = matches!(release[..], [2, ..16, ..]);
             self.view.show(out, |status| {
-                (status.is_open_vswitch, status.lacks_port_translation) = (is_genuine, is_old)
+                (status.is_open_vswitch, status.lacks_port_translation) = (is_genuine, is_old);
+                // It tells only who loses a role, which may not happen before it matters.
+                status.guarantees.role_status = self.exit.version > openflow::Version::V1_0;
             });
-            // It tells only who loses a role, which may not happen before it matters.
-            self.roles.learn_role_status();
-            self.show_guarantees(out);
             self.tables.follow_log(cx!(self, out));
         }
     }

@@ -1,9 +1,9 @@
 //! Routes timers, and asks the parts whether the seat may rest.
 
-use crate::gate::{Mode, Order};
+use crate::gate::Mode;
 use crate::seat::cx::cx;
 use crate::seat::roles::LOOK_EVERY;
-use crate::seat::{Io, Seat, SeatEvent, Timer};
+use crate::seat::{Io, Seat, Timer};
 use crate::{engine, reconcile};
 use network::App;
 
@@ -21,15 +21,7 @@ impl<A: App> Seat<A> {
             Timer::Lease | Timer::Release => self.resume(out),
             Timer::Race => self.follow_log(out),
             Timer::Cut => self.follow_cut(out),
-            Timer::Early => {
-                if self.hand_over.has_stray_marker(cx!(self, out))
-                    && let Some(marker) = self.gate.remove_markers()
-                {
-                    out.report(SeatEvent::StrayMarker);
-                    self.hand_over.pass(marker);
-                    self.order(out, Order::Release);
-                }
-            }
+            Timer::Early => self.pass_stray_marker(out),
             Timer::Apps => self.apps.iter_mut().for_each(|apps| apps.wake()),
             Timer::Look => self.look(out),
             Timer::Tick => self.tick(out),
