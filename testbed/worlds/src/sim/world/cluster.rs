@@ -235,7 +235,7 @@ impl World {
             return;
         };
         if self.log.quorum_lost_until > now {
-            return;
+            return self.lose_renewal(id, leader, period);
         }
         let Some(tenure) = &mut self.node_mut(leader).tenure else { return };
         tenure.contact.insert(id, now);
@@ -250,6 +250,15 @@ impl World {
         // After a gap a lease waits for the node to have applied what was decided over its head.
         if node.lease_until > now || node.applied == entries {
             node.lease_until = node.lease_until.max(until);
+        }
+    }
+
+    /// If two outages leave the leader its lease, and let none of a node's renewals through, they have cut that node off.
+    fn lose_renewal(&mut self, id: NodeId, leader: NodeId, period: Micros) {
+        let (leader, next) = (self.node(leader), self.now() + period);
+        let heard_at = leader.tenure.as_ref().and_then(|it| it.contact.get(&id));
+        if heard_at.is_some_and(|at| at + leader.detection() <= leader.lease_until.min(next)) {
+            self.book_fault(Harm::Silences(id.0), next.max(self.log.quorum_lost_until));
         }
     }
 
