@@ -57,7 +57,7 @@ pub(crate) enum Kind {
     Reject,
     /// A node's connections with the switches are reset
     ResetSwitches,
-    /// All connections of the switches are reset
+    /// All connections of the switches are reset, and may be lost for a while
     Reconnect,
     /// A node loses its packets with the switches
     CutSwitches,

@@ -157,9 +157,20 @@ impl Action {
         }
     }
 
-    pub(super) async fn reconnect(&self) {
-        for machine in self.lab.cluster.members() {
+    /// Every second time, the switches stay away for a while. The log then forgets that their ports were probed.
+    pub(super) async fn reconnect(&mut self) {
+        let members = self.lab.cluster.members();
+        for &machine in &members {
             Self { machine, ..self.clone() }.reset_switches().await;
+        }
+        if self.random.one_in(2) {
+            self.lasts = self.lasts.min(LONGEST_OUTAGE);
+            let mut cuts = JoinSet::new();
+            for machine in members {
+                let mut action = Self { machine, ..self.clone() };
+                cuts.spawn_local(async move { action.cut_switches().await });
+            }
+            cuts.join_all().await;
         }
     }
 
