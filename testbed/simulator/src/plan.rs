@@ -198,10 +198,19 @@ impl Plan {
     /// Returns the keys that its steps need in each configuration file.
     pub(crate) fn settings(&self) -> String {
         let keys = [
-            (Kind::Overload, format!("lab.capacity = {CAPACITY}\n")),
-            (Kind::Tickets, format!("apps.chain = ['{}']\n", Tickets::NAME)),
+            (self.has(Kind::Overload), format!("lab.capacity = {CAPACITY}\n")),
+            (self.has_application(), format!("apps.chain = ['{}']\n", Tickets::NAME)),
         ];
-        keys.into_iter().filter(|(kind, _)| self.has(*kind)).map(|(_, key)| key).collect()
+        keys.into_iter().filter(|(is_set, _)| *is_set).map(|(_, key)| key).collect()
+    }
+
+    /// Only among seven nodes can all holders of a state be a minority, so such a cluster always has one.
+    pub(crate) fn starts_with_state(&self) -> bool {
+        self.nodes == 7
+    }
+
+    pub(crate) fn has_application(&self) -> bool {
+        self.starts_with_state() || self.has(Kind::Tickets)
     }
 
     pub(crate) fn has(&self, kind: Kind) -> bool {

@@ -4,7 +4,7 @@ use crate::engine::{self, now};
 use crate::journal::{JOURNAL, violate};
 use crate::lab::{Lab, Setup, Stuck};
 use crate::plan::{Kind, Plan, SWITCHES};
-use crate::programs::Seeker;
+use crate::programs::{Seeker, Tickets};
 use crate::{checks, steps};
 use baton_proto::admin::{ChangeSettingsRequest, SetAppStateRequest, ShowAppStateRequest};
 use serde::{Deserialize, Serialize};
@@ -65,6 +65,9 @@ async fn script(plan: &Plan, skipped: &[usize], mut random: Seeded) -> Result<Ou
         switch.record_all();
         switch.set_rate(RATE);
     }
+    if plan.starts_with_state() {
+        lab.switches[0].receive(1, [&Tickets::HEADER[..], &[0; 8]].concat());
+    }
     let clients = spawn_local(clients(Rc::clone(&lab)));
     for episode in &plan.episodes {
         let steps = Vec::from_iter(episode.iter().filter(|it| !skipped.contains(&it.number)));
@@ -76,7 +79,7 @@ async fn script(plan: &Plan, skipped: &[usize], mut random: Seeded) -> Result<Ou
         // The safeguards against a second cluster need the first one to be in reach.
         lab.cluster.may_found.set(episode.len() == 1);
         let began = now();
-        let served = if plan.has(Kind::Tickets) { lab.tickets_served().await? } else { 0 };
+        let served = if plan.has_application() { lab.tickets_served().await? } else { 0 };
         for step in steps {
             running.spawn_local(steps::take(*step, Rc::clone(&lab), Rc::clone(&before)));
         }

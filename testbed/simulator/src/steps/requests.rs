@@ -1,6 +1,7 @@
 //! Requests of an operator. One may be refused or fail, because faults come with it.
 
 use super::Action;
+use crate::checks::MAX_OUTAGE;
 use crate::engine::now;
 use crate::journal::{say, violate};
 use crate::lab::{Stuck, wait};
@@ -24,11 +25,27 @@ impl Action {
         self.migrate_switch(switch, candidates).await;
     }
 
+    /// The moves go on while the switch gets no answers, because they may be the reason.
     pub(super) async fn shuttle(&mut self) {
         let (lab, end) = (Rc::clone(&self.lab), now() + self.lasts);
-        while now() < end {
-            self.migrate_switch(&lab.switches[0], 1).await;
+        let (switch, mut is_dark, mut first_move) = (&lab.switches[0], false, None);
+        while now() < end || (is_dark && now() < end + MAX_OUTAGE) {
+            let (answered, master) = (switch.answered(), switch.master());
+            self.migrate_switch(switch, 1).await;
             sleep(Duration::from_millis(self.random.between(1, 100))).await;
+            is_dark = switch.answered() == answered;
+            if !is_dark
+                || lab.record.borrow().faults_in(first_move.unwrap_or(now())..now()).count() > 0
+            {
+                first_move = None;
+            } else if switch.master() != master
+                && now() > *first_move.get_or_insert(now()) + MAX_DARKNESS
+            {
+                return violate(
+                    "service",
+                    format!("s1 moves, and gets no answers at {:.3?}", now()),
+                );
+            }
         }
     }
 
@@ -131,3 +148,5 @@ impl Action {
 
 const DEADLINE_MS: u64 = 2_000;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// Twice the time in which an owner probes the ports of a switch that has returned.
+const MAX_DARKNESS: Duration = Duration::from_secs(1);
