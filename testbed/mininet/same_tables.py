@@ -91,13 +91,14 @@ def compare(trial: Trial, release: str, newest: str) -> Counter:
     released, since = settled(trial.switches), time.monotonic()
     upgrade(trial.cluster, newest, (1, 2))
     await_tables(trial.switches, released, "the upgrade of two nodes")
-    assert not (rewritten := written_since(trial.switches, since, MISREAD)), f"the upgrade has rewritten {rewritten}"
+    misread = MISREAD if "OpenFlow15" in subprocess.check_output(["ovs-vsctl", "get", "bridge", "s1", "protocols"], text=True) else None
+    assert not (rewritten := written_since(trial.switches, since, misread)), f"the upgrade has rewritten {rewritten}"
     upgrade(trial.cluster, newest, (3,))
     raised = settled(trial.switches)
     changed = beyond_fifth_level(released, raised) if release == RELEASE_0_4 else list(released ^ raised)
     if not any("mtu" in gateway for gateway in trial.file["gateways"]):
         changed = [it for it in changed if not OF_SIXTH_LEVEL.search(it[2])]
-    changed += [(switch, flow) for switch, flow in written_since(trial.switches, since, MISREAD) if (switch, "flows", flow) in released]
+    changed += [(switch, flow) for switch, flow in written_since(trial.switches, since, misread) if (switch, "flows", flow) in released]
     assert not changed, f"the new level has changed {changed}"
     since = time.monotonic()
     move_all(trial.cluster)
