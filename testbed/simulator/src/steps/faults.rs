@@ -4,7 +4,7 @@ use super::Action;
 use crate::cluster::{OPENFLOW_PORT, PEER_PORT};
 use crate::engine::{self, Damage, Loss, MachineId, now};
 use crate::journal::say;
-use crate::lab::{SYNC_TIME, Stuck};
+use crate::lab::{SYNC_TIME, Stuck, node_at};
 use crate::record::Effect;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -182,7 +182,11 @@ impl Action {
             members.sort_by_key(|machine| !holders.contains(machine));
         }
         let (minority, majority) = members.split_at(self.others.len() / 2);
-        for &machine in minority {
+        // Not all of seven nodes vote, so the smaller side may be the one that goes on.
+        let votes =
+            |it: &&MachineId| node_at(&self.before, **it).is_some_and(|it| it.voter != Some(false));
+        let [few, many] = [minority, majority].map(|side| side.iter().filter(votes).count());
+        for &machine in if few > many { majority } else { minority } {
             self.lab.book(machine, Effect::Impaired, now()..self.end_of_retransmissions());
         }
         let pairs =
