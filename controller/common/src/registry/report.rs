@@ -33,7 +33,9 @@ pub async fn checked_session(
     let mut session = own_session(node, registry, dpid)?;
     if session.is_in_step && session.role == "slave" {
         let answer = super::query_switch(registry, dpid, openflow::MultipartRequestBody::Desc);
-        session.is_in_step = timeout(ANSWER_WITHIN, answer).await.is_ok();
+        let is_refusal = |error: Status| error.code() == tonic::Code::FailedPrecondition;
+        let answer = timeout(ANSWER_WITHIN, answer).await;
+        session.is_in_step = answer.is_ok_and(|it| it.err().is_none_or(is_refusal));
     }
     Ok(session)
 }

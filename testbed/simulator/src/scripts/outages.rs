@@ -106,14 +106,21 @@ pub(super) async fn deaf_standbys(lab: &Lab) -> Verdict {
         let shown = lab.client(owner).show_switch(request).await.map_err(|it| it.to_string())?;
         Ok::<_, String>(shown.into_inner().delivery.unwrap_or_default().in_force)
     };
-    wait("standbys", async || ensure(delivery().await? == "at-least-once", "none is in step"))
-        .await?;
     let standbys = others(lab, owner);
-    let ((), shown) = tokio::join!(
-        separate(&[MachineId::OUTSIDE], &standbys, Duration::from_secs(2)),
-        delivery()
-    );
-    Ok(ensure(shown? == "best-effort", "the switch claims to have standbys")?)
+    // The first time, their sessions end while they ask the switch.
+    for (lasts_ms, is_reset) in [(100, true), (2_000, false)] {
+        let are_in_step = async || ensure(delivery().await? == "at-least-once", "none is in step");
+        wait("standbys", are_in_step).await?;
+        let reset = async {
+            sleep(Duration::from_millis(50)).await;
+            standbys.iter().filter(|_| is_reset).for_each(|it| lab.switches[0].cut(it.0.into()));
+        };
+        let lasts = Duration::from_millis(lasts_ms);
+        let ((), (), shown) =
+            tokio::join!(separate(&[MachineId::OUTSIDE], &standbys, lasts), reset, delivery());
+        ensure(shown? == "best-effort", "the switch claims to have standbys")?;
+    }
+    Ok(())
 }
 
 /// The only follower that could confirm the verdict has a disk that hangs for longer than the leader waits.
