@@ -168,7 +168,8 @@ impl Driver<'_> {
                 Err(error) => format!("could not be kept: {error}"),
             };
             let why = format!(
-                "switch {dpid} has failed over to a node without its state; this node's copy {kept}"
+                "switch {dpid} has failed over to a node that was no standby; in case that node \
+                 reports the state as lost, this node's copy {kept}"
             );
             tracing::warn!(target: log_target::APPS, app = slot.name, "{why}");
             *slot.last_error.lock() = why;
