@@ -288,11 +288,12 @@ def absent(_):
         wait_until("its flow from the log", has_flow)
         # Not even an owner that returns without any application lets the packets pass.
         owner = owner_of(cluster)
+        sessions = log_of(cluster, owner).count("session up")
         kill(cluster, [owner])
         cluster.apps = {}
         cluster.start_node(owner)
         wait_until("the warnings", lambda: all(it in net.problems() for it in ("guard-missing", "settings-differ")))
-        wait_until("its session", lambda: "session up" in log_of(cluster, owner).rpartition("controller::node: serving")[2])
+        wait_until("its session", lambda: log_of(cluster, owner).count("session up") > sessions)
         assert cluster.call("migrate", "s1", "--to", str(owner))[0] and received_none(net["h1"], "10.0.0.2")
     return "ok"
 
