@@ -55,6 +55,9 @@ pub struct Options {
     /// Has nodes answer slowly at first, so that backlogs move.
     #[arg(long)]
     pub overload: bool,
+    /// Makes packet-ins so rare that many moves have none.
+    #[arg(long)]
+    pub sparse: bool,
     /// Packet-ins that a node may keep of a switch, as `limits.held_packets`; the product's default if not given.
     #[arg(long)]
     pub held_packets: Option<usize>,
@@ -96,6 +99,7 @@ impl Default for Options {
             power_cuts,
             everyday,
             overload: scenario.overload,
+            sparse: scenario.sparse,
             even_protocols: scenario.even_protocols,
             held_packets: scenario.held_packets,
             distance: scenario.distance,
@@ -254,6 +258,7 @@ impl Options {
             power_cuts,
             everyday,
             overload: self.overload,
+            sparse: self.sparse,
             even_protocols: self.even_protocols,
             held_packets: self.held_packets,
             distance: self.distance,

@@ -102,6 +102,7 @@ macro_rules! scaled {
 
 scaled! {
     a_backlog_moves_with_its_switch + short,
+    a_switch_with_hardly_any_packet_ins_moves + short,
     the_pipeline_never_forwards_without_rules_and_ends_as_wanted,
     moves_neither_lose_nor_double_the_state_of_applications + short,
     with_copies_crashes_neither_lose_nor_double_the_state_of_applications,
@@ -109,6 +110,13 @@ scaled! {
     failures_of_nodes_and_guests_leave_the_flows_in_use,
     two_standbys_among_many_nodes_lose_nothing,
     the_state_outlasts_a_restart_of_the_switch_among_many_nodes + short,
+}
+
+fn a_switch_with_hardly_any_packet_ins_moves(scale: u64) {
+    let sparse = Scenario { sparse: true, migrations: 20, ..Scenario::default() };
+    for (protocol, faults) in [(Some(Protocol::ErcCheckpoint), 0), (None, 0), (None, 2)] {
+        campaign(&Scenario { protocol, faults, ..sparse.clone() }, 3 * scale);
+    }
 }
 
 fn the_pipeline_never_forwards_without_rules_and_ends_as_wanted(scale: u64) {

@@ -28,6 +28,8 @@ impl<A: App> Seat<A> {
 
     /// Sends the last checkpoint. A source whose own answers do not show where its backlog begins sends the backlog too.
     pub(super) fn tell_last(&mut self, out: &mut impl Io) {
+        // This may advance the position, and the target drops its copies up to the one that the checkpoint confirms.
+        let checkpoint = self.delivery.send(cx!(self, out), Vec::new());
         let backlog = self.gate.backlog();
         let is_placed =
             backlog.runs().all(|it| it.stamp().is_some_and(|it| it.position != Position::NONE));
@@ -40,7 +42,6 @@ impl<A: App> Seat<A> {
                 (head, backlog.iter().chain(self.gate.kept().cloned()).collect())
             }
         };
-        let checkpoint = self.delivery.send(cx!(self, out), Vec::new());
         self.hand_over.tell_last(cx!(self, out), &self.app, checkpoint, after, sent);
     }
 

@@ -94,6 +94,8 @@ pub struct Scenario {
     pub distance: bool,
     /// Whether nodes answer slowly at first, so that backlogs move.
     pub overload: bool,
+    /// Whether packet-ins are so rare that many moves have none.
+    pub sparse: bool,
     /// Packet-ins that a node may keep of a switch, if not the product's default.
     pub held_packets: Option<usize>,
     /// The only fault that strikes, whatever the rest says; any if not given.
@@ -127,6 +129,7 @@ impl Default for Scenario {
             held_packets: None,
             only: None,
             protocol: None,
+            sparse: false,
             even_protocols: false,
             delivery: Delivery::default(),
             level: Level::NEWEST,
@@ -146,6 +149,7 @@ impl Scenario {
                 .then(|| format!(" --delivery {}", self.delivery)),
             self.protocol.map(|protocol| format!(" --protocol {protocol}")),
             (self.more_nodes > 0).then(|| format!(" --more-nodes {}", self.more_nodes)),
+            self.sparse.then(|| " --sparse".to_owned()),
             self.even_protocols.then(|| " --even-protocols".to_owned()),
             self.power_cuts.then(|| " --power-cuts".to_owned()),
             (self.level != Level::NEWEST).then(|| format!(" --level {}", self.level.0)),

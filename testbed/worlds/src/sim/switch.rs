@@ -50,6 +50,8 @@ pub(super) enum BarrierFault {
 /// How long traffic stays dense after something has happened.
 const BUSY_FOR: Micros = 15_000;
 const IDLE_INTERVAL: Micros = 30_000;
+/// Sparse traffic has one of so many bursts.
+const SPARSENESS: u64 = 64;
 
 impl Switch {
     pub(super) fn new(dpid: Dpid, workload: Workload, mut rng: Seeded) -> Self {
@@ -86,8 +88,9 @@ impl Switch {
     }
 
     /// Returns how long it is until the next packet, and how many come then.
-    pub(super) fn next_packets(&mut self, now: Micros) -> (Micros, u64) {
+    pub(super) fn next_packets(&mut self, now: Micros, is_sparse: bool) -> (Micros, u64) {
         let burst = if self.rng.one_in(16) { self.rng.between(2, 6) } else { 1 };
+        let burst = if is_sparse && !self.rng.one_in(SPARSENESS) { 0 } else { burst };
         if now < self.busy_until {
             (self.rng.around(self.busy_interval).max(1), burst)
         } else {

@@ -279,7 +279,7 @@ impl World {
 
     pub(super) fn packets(&mut self, switch: usize) {
         let now = self.now();
-        let (delay, burst) = self.switches[switch].next_packets(now);
+        let (delay, burst) = self.switches[switch].next_packets(now, self.scenario.sparse);
         self.queue.after(delay, Event::Packets(switch));
         if self.switches[switch].raises {
             for _ in 0..burst {
