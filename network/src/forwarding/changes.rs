@@ -1,11 +1,11 @@
 //! Addresses and flows when links change.
 
 use super::Forwarding;
-use super::flows::delete_flows;
+use super::flows::{delete_flows, delete_flows_from};
 use super::paths::Paths;
 use super::view::View;
 use crate::{Context, Out, Station};
-use openflow::{Match, PortNo, key};
+use openflow::{Match, PortNo};
 use std::time::Duration;
 
 /// When the flush after a link loss is repeated: frames follow the old tree until the log has reached every node.
@@ -68,7 +68,7 @@ impl Forwarding {
         let is_between = self.view.has_paths && self.view.is_cable(port);
         if !stations.is_empty() || is_between || self.now < self.stale_flows_until {
             delete_flows(Match::any(), port, out);
-            delete_flows(Match::any().with(key::IN_PORT, port), PortNo::ANY, out);
+            delete_flows_from(port, out);
         }
         stations
     }

@@ -53,6 +53,10 @@ pub(super) fn delete_flows_to(station: Station, out: &mut dyn Out) {
     delete_flows(Match::any().with(key::ETH_DST, station.address), PortNo::ANY, out);
 }
 
+pub(super) fn delete_flows_from(port: PortNo, out: &mut dyn Out) {
+    delete_flows(Match::any().with(key::IN_PORT, port), PortNo::ANY, out);
+}
+
 /// Deletes our flows that match `fields` and lead to `out_port`.
 pub(super) fn delete_flows(fields: Match, out_port: PortNo, out: &mut dyn Out) {
     let delete =

@@ -1,12 +1,12 @@
 //! The VLAN of a frame inside of the network, and its tag behind each port.
 
 use super::Forwarding;
-use super::flows::{HARD_TIMEOUT_S, delete_flows};
+use super::flows::{HARD_TIMEOUT_S, delete_flows_from};
 use crate::hosts::table::Host;
 use crate::packet::ethernet::Header;
 use crate::policy::vlans::retag;
 use crate::{AppEvent, Context, Out, Station, Vlans};
-use openflow::{Action, Actions, Match, PortNo};
+use openflow::{Action, Actions, PortNo};
 use std::borrow::Cow;
 use std::time::Duration;
 
@@ -50,7 +50,8 @@ impl Forwarding {
         let is_recent =
             changed_at.is_some_and(|at| self.now < at + Duration::from_secs(HARD_TIMEOUT_S.into()));
         if std::mem::replace(&mut self.vlans_followed, changed_at) != changed_at && is_recent {
-            delete_flows(Match::any(), PortNo::ANY, out);
+            // An empty match would delete the table-miss flow too.
+            cx.ports.iter().for_each(|it| delete_flows_from(it.port.port_no, out));
         }
         let is_outside = |station: Station, host: &Host| {
             !self.view.is_cable(host.port) && cx.vlans.leave(host.port, station.vlan).is_none()

@@ -79,3 +79,16 @@ fn a_vlan_change_flushes_the_hosts_and_flows_of_the_port() {
     assert!(deleted.iter().all(|flow| flow.out_port != PortNo(1)), "{commands:?}");
     assert_eq!(actions(&bench.send(1, host(1), host(2))).last(), Some(&out(4)), "it is flooded");
 }
+
+#[test]
+fn a_new_owner_flushes_the_flows_of_earlier_vlans_and_keeps_the_table_miss_flow() {
+    let mut bench = Bench::standby(true, HOLD_DOWN);
+    bench.setup.vlans_changed_at = Some(Duration::ZERO);
+    let commands = bench.call(|app, cx, out| app.owned(cx, out));
+    let deletions =
+        flow_mods(&commands).into_iter().filter(|it| it.command == FlowModCommand::Delete);
+    assert_eq!(
+        Vec::from_iter(deletions.map(|it| it.fields.clone())),
+        [1, 2, 3, 4].map(|port| Match::any().with(key::IN_PORT, PortNo(port)))
+    );
+}
