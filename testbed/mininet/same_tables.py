@@ -33,6 +33,7 @@ from harness import (
     ofctl,
     reconnect_quickly,
     running_cluster,
+    vsctl,
 )
 from sites import Trial, ip
 
@@ -46,7 +47,9 @@ STAGES_OF_RULES = re.compile("cookie=0xba02[1-5]")
 # The paths of fragments, echoes in table 0, and the flows that take requests for a virtual address to the switch of their router.
 OF_FIFTH_LEVEL = re.compile(r"bundle_load\(symmetric_l3,|table=0,.*dl_dst=03:ba:70:00:00:0[12]|dl_src=02:ba:5e:00:00:02|table=226,.*reg14=0x[12]\b|table=224,.*reg15=0/0x20000000")
 # With OpenFlow 1.5, a node of the releases writes these flows again whenever it gets a switch.
-MISREAD = re.compile(r"ct\(commit,.*exec\(.*move:")
+MISREAD = r"ct\(commit,.*exec\(.*move:"
+# A node of the releases deletes the table-miss flow and adds it again, if it gets a switch soon after a change of VLANs.
+TABLE_MISS = r"cookie=0x6261746f6e000001,.* priority=0 "
 OF_SIXTH_LEVEL = re.compile(r"check_pkt_larger|reg15=0x10000000/|dl_dst=02:ba:7[12]:")
 
 
@@ -91,14 +94,14 @@ def compare(trial: Trial, release: str, newest: str) -> Counter:
     released, since = settled(trial.switches), time.monotonic()
     upgrade(trial.cluster, newest, (1, 2))
     await_tables(trial.switches, released, "the upgrade of two nodes")
-    misread = MISREAD if "OpenFlow15" in subprocess.check_output(["ovs-vsctl", "get", "bridge", "s1", "protocols"], text=True) else None
-    assert not (rewritten := written_since(trial.switches, since, misread)), f"the upgrade has rewritten {rewritten}"
+    by_release = re.compile(f"{TABLE_MISS}|{MISREAD}" if "OpenFlow15" in vsctl("get", "bridge", "s1", "protocols") else TABLE_MISS)
+    assert not (rewritten := written_since(trial.switches, since, by_release)), f"the upgrade has rewritten {rewritten}"
     upgrade(trial.cluster, newest, (3,))
     raised = settled(trial.switches)
     changed = beyond_fifth_level(released, raised) if release == RELEASE_0_4 else list(released ^ raised)
     if not any("mtu" in gateway for gateway in trial.file["gateways"]):
         changed = [it for it in changed if not OF_SIXTH_LEVEL.search(it[2])]
-    changed += [(switch, flow) for switch, flow in written_since(trial.switches, since, misread) if (switch, "flows", flow) in released]
+    changed += [(switch, flow) for switch, flow in written_since(trial.switches, since, by_release) if (switch, "flows", flow) in released]
     assert not changed, f"the new level has changed {changed}"
     since = time.monotonic()
     move_all(trial.cluster)
