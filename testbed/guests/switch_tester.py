@@ -26,7 +26,8 @@ from mininet.topo import Topo
 WAYS = ("direct", "baton")
 # These files send 1,600 to 20,000 packets a second from Python, and judge the processor rather than the switch.
 FAST_METERS = re.compile(r"meter/.*_(10M|100M|1000|10000)\.json")
-VERDICT = re.compile(r" {4}(\S.*?) +(OK|ERROR)")
+# Another thread of the tester prints dots while it measures a rate.
+VERDICT = re.compile(r"\.* {4}(\S.*?) +(OK|ERROR)")
 SHARE_LIMIT_S = 3600
 
 
