@@ -18,6 +18,8 @@ pub(super) struct Core {
     switch: Switch,
     ledger: Ledger,
     records_all: bool,
+    /// Whether a controller has ever set masks. Other controllers than Baton may set none.
+    has_had_masks: bool,
     queues: BTreeMap<ConnectionId, Queue>,
     counters: BTreeMap<ConnectionId, Counters>,
     traffic: Traffic,
@@ -88,6 +90,7 @@ impl Core {
             switch,
             ledger: Ledger::default(),
             records_all: false,
+            has_had_masks: false,
             queues: BTreeMap::new(),
             counters: BTreeMap::new(),
             traffic: Traffic::default(),
@@ -166,8 +169,7 @@ impl Core {
         let packet = Numbered { source: self.switch.dpid().0, number: self.ledger.next_number() };
         let mut outputs = std::mem::take(&mut self.outputs);
         self.switch.receive(PortNo(1), Bytes::from(packet.encode()), now, &mut outputs);
-        // Other controllers than Baton may set no masks.
-        let needs_masks = self.records_all || self.queues.values().any(|it| it.has_masks);
+        let needs_masks = self.records_all || self.has_had_masks;
         let is_ready = |to| !needs_masks || self.queues.get(to).is_none_or(|it| it.has_masks);
         let asked = outputs.iter().filter_map(|output| match output {
             Output::Send { to, frame } if is_ready(to) => {
@@ -232,6 +234,7 @@ impl Core {
         if let Some(queue) = self.queues.get_mut(&id).filter(|it| !it.has_masks) {
             queue.has_masks =
                 Frame::decode(bytes).is_ok_and(|it| matches!(it.message, Message::SetAsync(_)));
+            self.has_had_masks |= queue.has_masks;
         }
         self.run(now, |switch, out| switch.handle(id, bytes, now, out));
     }
