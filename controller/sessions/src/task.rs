@@ -302,6 +302,7 @@ impl Session {
                 }
             });
             let wakeup = wakeup.await;
+            self.io.look_at_clock();
             guest_was_last = matches!(wakeup, Wakeup::Guest(_));
             let result = match wakeup {
                 Wakeup::Guest(event) => self.handle_guest(event),
@@ -314,7 +315,6 @@ impl Session {
                 Wakeup::Mail(Mail::Nudge) => self.follow_log(),
                 Wakeup::Read(Ok(0)) => Err(End::Closed),
                 Wakeup::Read(Ok(n)) => {
-                    self.io.look_at_clock();
                     (last_read, self.silence) = (n, Default::default());
                     counts.add(n);
                     should_yield = n >= FAIR_SHARE;
@@ -326,10 +326,7 @@ impl Session {
                     result
                 }
                 Wakeup::Read(Err(error)) => Err(End::Broken(error)),
-                Wakeup::QueueReady => {
-                    self.io.look_at_clock();
-                    self.process_queue()
-                }
+                Wakeup::QueueReady => self.process_queue(),
                 Wakeup::Written(written) => {
                     stalled_since = None;
                     written.map_err(End::Broken)

@@ -9,8 +9,8 @@ use crate::steps::stall;
 use baton_lab::harness::switches::What;
 use baton_lab::harness::{LONG, VirtualSwitch, cluster, ensure};
 use baton_proto::admin::{
-    DrainNodeRequest, ListSwitchesRequest, MigrateRequest, Migration, SetAppStateRequest,
-    ShowNodeRequest,
+    ChangeSettingsRequest, DrainNodeRequest, ListSwitchesRequest, MigrateRequest, Migration,
+    SetAppStateRequest, ShowNodeRequest,
 };
 use openflow::Role;
 use outages::{deaf_standbys, late_verdict, moves_after_reconnect, short_outages, split_holders};
@@ -88,6 +88,8 @@ pub(crate) enum Script {
     SheddingMove,
     /// A node gets leases again after a verdict against it has committed late
     LateVerdict,
+    /// A source that has become a slave without copies ends its move, although the switch sends it nothing more
+    DeafSource,
 }
 
 type Verdict<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
@@ -147,6 +149,7 @@ impl Script {
                     .await
             }
             Self::LateVerdict => late_verdict(&*start(1, "").await?).await,
+            Self::DeafSource => deaf_source(&*start(1, "").await?).await,
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
             Self::EarlyReset => early_reset(&*start(1, "").await?).await,
             Self::LostSyn => lost_syn(&*start(1, "").await?).await,
@@ -516,6 +519,25 @@ async fn lost_invitation(lab: &Lab) -> Verdict {
             engine::with(move |engine| engine.network.reset(to, PEER_PORT)).await;
         };
         assert_eq!(tokio::join!(migrate(lab, third, request), reset).0?.state, "done");
+    }
+    answered_once(&lab.switches).await
+}
+
+async fn deaf_source(lab: &Lab) -> Verdict {
+    let switch = &lab.switches[0];
+    let request =
+        ChangeSettingsRequest { delivery: Some("best-effort".into()), ..Default::default() };
+    lab.client(master(switch)?).change_settings(request).await?;
+    // The source waits for a packet-in after its cut only if they come steadily.
+    switch.set_rate(50);
+    for _ in 0..4 {
+        switch.answers(20).await?;
+        let to = others(lab, master(switch)?)[0];
+        let candidates = vec![node(lab, to).await?];
+        let request = MigrateRequest { candidates, protocol: "erc-e2s-s2e".to_owned(), ..erc() };
+        let moved = migrate(lab, to, request).await?;
+        ensure(moved.window_us.is_some_and(|it| it < 50_000), moved)?;
+        place(lab, others(lab, to)[0]).await?;
     }
     answered_once(&lab.switches).await
 }

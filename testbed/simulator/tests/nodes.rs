@@ -195,6 +195,7 @@ scripts! {
     a_crash_loses_no_frame_of_a_young_port: "young-port",
     #[ignore = "test-all: slow"]
     a_node_gets_leases_again_after_a_verdict_that_committed_late: "late-verdict",
+    a_source_that_hears_nothing_more_ends_its_move: "deaf-source",
     a_move_reports_what_it_has_shed: "shedding-move",
     standbys_that_are_cut_off_promise_nothing: "deaf-standbys",
     #[ignore = "test-all: slow"]

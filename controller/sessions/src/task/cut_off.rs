@@ -95,7 +95,6 @@ impl Session {
 
     /// As a standby, begins a round if it is due.
     pub(super) fn handle_owner_timer(&mut self) {
-        self.io.look_at_clock();
         let (watch, now) = (&mut self.watch, self.io.uptime);
         if let Some((_, due)) = watch.copies.as_mut().filter(|(_, due)| *due <= now) {
             *due = now + self.io.node.log.consensus.timing().lease / ROUNDS;
@@ -133,7 +132,6 @@ impl Session {
         let Some(switch) = self.switch.as_ref().filter(|_| is_reading) else {
             return Ok(());
         };
-        self.io.look_at_clock();
         if self.silence.reports.is_empty() {
             self.io.send(&Message::EchoRequest(Bytes::new()));
         }
