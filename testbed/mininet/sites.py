@@ -489,7 +489,8 @@ class Trial:
                 self.await_agreement(frame, expected)
         subprocess.run(["ovs-appctl", "revalidator/purge"], check=True)
         due = Counter((number, is_later, *at) for number, (_, is_large, expected) in sent.items() for is_later in {False, is_large} for at in expected)
-        arrived = Counter()
+        # The frames that fill a link to a segment also fill the socket of its host.
+        arrived = Counter(self.wires.receive(0))
         for number, (frame, is_large, _) in sent.items():
             ethertype, packets = frames.packets(frame, number, is_large)
             self.sent_at[number] = time.monotonic()
