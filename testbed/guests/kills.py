@@ -19,6 +19,7 @@ from contextlib import contextmanager
 import lab
 import scenarios
 
+# For each switch of the victim.
 MOST_TWICE = 32
 
 
@@ -47,12 +48,13 @@ def measure(scenario, times):
 def outage_ms(scenario, kill):
     with scenario.asked() as pings:
         pings.wait_for_streak(20)
-        owner = scenario.cluster.owners()[scenario.net["s1"].dpid]
+        owner, next_owner = (scenario.cluster.owners()[it.dpid] for it in scenario.net.get("s1", "s2"))
         killed_at = time.monotonic()
         with kill(scenario.cluster, owner):
             answered_at = pings.wait_for_streak(20)
-    print(f"{pings.duplicates} answers twice", file=sys.stderr)
-    assert pings.duplicates <= MOST_TWICE, pings.duplicates
+    switches = 1 + (owner == next_owner)
+    print(f"{pings.duplicates} answers twice; the victim owned {switches} of the switches on their way", file=sys.stderr)
+    assert pings.duplicates <= switches * MOST_TWICE, pings.duplicates
     scenario.settle()
     return round(1000 * (answered_at - killed_at))
 
