@@ -18,7 +18,7 @@ EACH = MAKEFLAGS= make --no-print-directory --keep-going
 .PHONY: help demo build book image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
 .PHONY: long long-tests long-models long-scenarios long-kernel tools releases slow slow-tests doc-tests pure-tests shared-tests timed-tests models instructions
 .PHONY: lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet kernel guests apps services
-.PHONY: build-models nextest protobuf dist package wheel deb docker fuzz bench
+.PHONY: long-waits long-busy long-alone build-models nextest protobuf dist package wheel deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -88,8 +88,16 @@ long-tests: setup releases nextest
 long-models: nextest
 	$(NEXTEST) $(MODELS) --cargo-profile model --profile long
 
-long-scenarios: build tools releases
-	$(call scenarios,long,$(LOADS))
+long-scenarios:
+	$(EACH) long-waits long-busy long-alone
+
+long-waits: build tools releases
+	$(call scenarios,long,waits)
+
+# Live studies and judgements of timing need an optimised program.
+long-busy long-alone: build tools releases
+	$(CARGO) build --locked --release -p baton -p testbed --bins
+	export BATON="$${BATON:-$$(realpath "$(TARGET)")/release/baton}"; $(call scenarios,long,$(@:long-%=%))
 
 long-kernel:
 	$(MAKE) kernel KERNEL_TESTS=testbed/kernel
