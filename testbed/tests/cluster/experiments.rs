@@ -91,7 +91,9 @@ mod long {
             );
         }
         for row in rows(home.path(), "migrations.csv") {
-            assert_eq!((&row["protocol"], &*row["label"]), (&row["case"], "'=1+1"));
+            let prepares = row["reason"] == "experiment: preparation";
+            let protocol = if prepares { "erc-m2e-s2m" } else { &row["case"] };
+            assert_eq!((&*row["protocol"], &*row["label"]), (protocol, "'=1+1"));
             // The leader may be the source, whose commit then hides behind the barrier.
             assert!(
                 number(&row, "total_us") >= 35_000.0 && number(&row, "predicted_us") >= 35_000.0,
