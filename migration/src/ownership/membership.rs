@@ -33,9 +33,13 @@ impl Entry<'_> {
             return Err(Refusal::Retired(node));
         }
         let known = self.state.nodes.get(&node);
-        // A proposal that its process has given up may still arrive, after that of the next incarnation.
+        // A proposal that its process has given up may still arrive, after its incarnation has ended or the next has registered.
         let is_late = |known: &Node| (1..=INCARNATIONS).contains(&known.boot.wrapping_sub(boot));
-        if self.state.level() >= super::Level::FOURTH && known.is_some_and(is_late) {
+        let has_ended = |known: &Node| known.boot == boot && !known.is_up();
+        let level = self.state.level();
+        if (level >= super::Level::FOURTH && known.is_some_and(is_late))
+            || (level >= super::Level::SIXTH && known.is_some_and(has_ended))
+        {
             return Ok(Done::Applied);
         }
         let restarted = known.is_none_or(|known| known.boot != boot);

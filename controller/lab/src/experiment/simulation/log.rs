@@ -97,7 +97,8 @@ impl Simulation<'_> {
         let known = self.log.nodes().get(&node).filter(|it| it.is_up()).map(|it| it.boot);
         match (it.state, known) {
             (State::Up, _) if known != Some(it.boot) => {
-                let boot = it.boot;
+                let boot = it.boot + 1;
+                self.nodes[id as usize - 1].boot = boot;
                 self.report(register(id, boot));
                 self.report(Op::Uncordon { node });
                 self.report(connect(id, boot, 0..self.switches.len()));

@@ -28,7 +28,7 @@ pub(super) struct Switch {
 
 pub(super) struct Node {
     pub(super) state: State,
-    /// How often its process has started since the run began.
+    /// Grows with each start of its process, and with each registration.
     pub(super) boot: u64,
     pub(super) votes: bool,
     /// Whether packet-ins reach it. Those for a frozen node wait in its sockets.
