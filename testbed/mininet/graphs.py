@@ -21,6 +21,8 @@ ROOT = Path(__file__).resolve().parents[2]
 ADDRESS = "127.0.0.1:9091"
 MIGRATIONS = 200
 TOLERANCE = 0.05
+# docs/scraping.md: the fine buckets begin here. A shorter time must only be shown as shorter.
+LEAST_US = 500
 # The protocols of one round take turns, because some need the hot peer that another leaves.
 ROUNDS = ["erc erc-early erc-precopy erc-checkpoint", "elasticon elasticon-flow-removed direct naive", "erc-m2e-s2m erc-m2e-e2m erc-m2s-e2m", "erc-e2s-s2e"]
 
@@ -43,7 +45,7 @@ def try_quantiles() -> None:
                     buckets = f'baton_cluster_migration_{metric}_seconds_bucket{{protocol="{row["protocol"]}"}}'
                     shown, exact = 1e6 * query(f"histogram_quantile({percent / 100}, max by (le) ({buckets}))"), row[f"p{percent}_us"]
                     if exact:
-                        errors[f"{row['protocol']} {metric} p{percent}: {exact} us"] = round(abs(shown / exact - 1), 3)
+                        errors[f"{row['protocol']} {metric} p{percent}: {exact} us"] = round(abs(max(shown, LEAST_US) / max(exact, LEAST_US) - 1), 3)
     print(f"{len(errors)} quantiles, largest error {max(errors.values())}")
     assert max(errors.values()) <= TOLERANCE, {name: error for name, error in errors.items() if error > TOLERANCE}
 
