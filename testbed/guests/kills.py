@@ -48,11 +48,13 @@ def measure(scenario, times):
 def outage_ms(scenario, kill):
     with scenario.asked() as pings:
         pings.wait_for_streak(20)
-        owner, next_owner = (scenario.cluster.owners()[it.dpid] for it in scenario.net.get("s1", "s2"))
+        owners = scenario.cluster.owners()
+        path = [owners[scenario.net[name].dpid] for name in scenario.asked_switches]
+        owner = path[0]
         killed_at = time.monotonic()
         with kill(scenario.cluster, owner):
             answered_at = pings.wait_for_streak(20)
-    switches = 1 + (owner == next_owner)
+    switches = path.count(owner)
     print(f"{pings.duplicates} answers twice; the victim owned {switches} of the switches on their way", file=sys.stderr)
     assert pings.duplicates <= switches * MOST_TWICE, pings.duplicates
     scenario.settle()

@@ -28,6 +28,8 @@ class Learning:
     warm_up_ms = None
     # Lines for the configuration of each node.
     extra = ""
+    # The switches at which a ping of `asked` needs the guest.
+    asked_switches: tuple[str, ...] = ("s1", "s2")
 
     def __init__(self, guest):
         self.guest = guest
@@ -147,6 +149,8 @@ class SpanningTree(Learning):
 
 class Faucet(Learning):
     """Faucet with faucet.yaml. Its switches flood by themselves, but Faucet answers each ping to its own address."""
+
+    asked_switches = ("s1",)
 
     def running(self, name, timeout_ms):
         os.environ["FAUCET_CONFIG"] = str(lab.HERE / "faucet.yaml")
