@@ -28,6 +28,10 @@ impl<A: App> Seat<A> {
 
     /// Sends the last checkpoint. A source whose own answers do not show where its backlog begins sends the backlog too.
     pub(super) fn tell_last(&mut self, out: &mut impl Io) {
+        mark!(last_checkpoint_advances_position, {
+            let kept = self.delivery.copies().kept();
+            !kept.is_empty() && kept.packets() == 0
+        });
         // This may advance the position, and the target drops its copies up to the one that the checkpoint confirms.
         let checkpoint = self.delivery.send(cx!(self, out), Vec::new());
         let backlog = self.gate.backlog();

@@ -2,7 +2,7 @@
 
 use migration::delivery::Delivery::{AtLeastOnce, BestEffort, ExactlyOnce};
 use migration::ownership::Level;
-use migration::ownership::Protocol::{Direct, Erc, ErcE2sS2e};
+use migration::ownership::Protocol::{Direct, Erc, ErcCheckpoint, ErcE2sS2e};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use worlds::sim::Workload::{self, Answers, Apps, Guest};
 use worlds::sim::{self, Fault, Scenario, Tally};
@@ -76,6 +76,8 @@ cases! {
     state_changes_while_it_loads: 1, runs(Scenario { delivery: ExactlyOnce, ..crashes(Apps) });
     last_checkpoint_comes_with_backlog: 100_500_102,
         runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) }));
+    last_checkpoint_advances_position: 1,
+        runs(Scenario { sparse: true, protocol: Some(ErcCheckpoint), faults: 0, ..usual(Answers) });
     last_version_comes_before_the_state: 867,
         runs(weighted(Scenario { delivery: ExactlyOnce, ..everyday(Apps) }));
     checkpoint_of_an_earlier_feed_returns: 6_027,
