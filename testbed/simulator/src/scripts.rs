@@ -80,6 +80,8 @@ pub(crate) enum Script {
     SplitHolders,
     /// Nodes that the log dismisses after a reconnect keep their copies until they have successors
     DismissedHolders,
+    /// An owner that reconnects gets the copies of a slow node whose session the log does not list yet
+    UnlistedHolder,
     /// A crash loses no frame of a port that came up a second before it
     YoungPort,
     /// A switch whose standbys are cut off from it promises no delivery
@@ -142,6 +144,7 @@ impl Script {
             Self::DismissedHolders => {
                 outages::dismissed_holders(&*start(1, "apps.chain = ['tickets']").await?).await
             }
+            Self::UnlistedHolder => outages::unlisted_holder(&*start(1, "").await?).await,
             Self::YoungPort => young_port(&*start(1, "").await?).await,
             Self::DeafStandbys => deaf_standbys(&*start(1, "").await?).await,
             Self::SheddingMove => {

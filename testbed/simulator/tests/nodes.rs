@@ -202,6 +202,7 @@ scripts! {
     state_outlasts_a_split_from_all_of_its_holders: "split-holders",
     #[ignore = "test-all: slow"]
     dismissed_nodes_keep_their_copies_until_they_have_successors: "dismissed-holders",
+    a_take_over_waits_for_the_copies_of_every_node_that_is_up: "unlisted-holder",
 }
 
 mod long {

@@ -57,7 +57,7 @@ type Rank = (Certainty, bool, usize);
 
 /// Stands for the packet-ins of the keeper's offer. A longer one would repeat answers.
 const EXACT: usize = usize::MAX;
-/// The wait for a node whose session the log does not list. It may have died, or have copies and a guest that is starting.
+/// The wait for a node that is declared dead or refuses connections. It may only be cut off.
 const ABSENT_WAIT: Duration = Duration::from_millis(25);
 
 impl Gathering {
@@ -84,13 +84,15 @@ impl Gathering {
     /// Returns how long a better offer may still take, if one can be expected.
     pub(super) fn wait(&self, cx: &Cx<'_, impl Io>) -> Option<Duration> {
         let serves = |node: &NodeId| cx.out.read(|state| state.can_serve(*node, cx.view.dpid));
+        // A node has copies before the log lists its session, and answers even if it has no session.
+        let lives = |node| cx.view.log.followers.contains(node) && !cx.out.has_ended(*node);
         let missing = self.missing(cx);
         if matches!(self.best.0, (Certainty::Proven, true, _)) || missing.is_empty() {
             None
-        } else if missing.iter().any(serves) {
+        } else if missing.iter().any(|node| serves(node) || lives(node)) {
+            mark!(take_over_awaits_unlisted_node, !missing.iter().any(serves));
             Some(Duration::MAX)
         } else {
-            mark!(take_over_awaits_unlisted_node);
             Some((self.began_at + ABSENT_WAIT).saturating_sub(cx.out.now()))
                 .filter(|it| !it.is_zero())
         }

@@ -1,7 +1,7 @@
 //! Scripts in which no process fails, but the network does.
 
 use super::{Verdict, answered_once, erc, isolate, master, migrate, node, others, place};
-use crate::cluster::PEER_PORT;
+use crate::cluster::{OPENFLOW_PORT, PEER_PORT};
 use crate::engine::{self, Damage, Loss, MachineId, now};
 use crate::lab::{Lab, SYNC_TIME, leader, node_at, poll, wait};
 use crate::programs::Tickets;
@@ -97,6 +97,34 @@ pub(super) async fn dismissed_holders(lab: &Lab) -> Verdict {
     let lost = later.filter(|(_, it)| it.first.is_none());
     let lost = Vec::from_iter(lost.map(|(_, it)| it.raised_at));
     Ok(ensure(lost.is_empty(), format!("the packet-ins of {lost:?} µs are lost"))?)
+}
+
+/// The holder has the only session for a moment. Its messages to the other nodes wait, but not until it is declared dead.
+pub(super) async fn unlisted_holder(lab: &Lab) -> Verdict {
+    #[cfg(debug_assertions)]
+    cov_mark::check!(take_over_awaits_unlisted_node);
+    let (switch, owner) = (&lab.switches[0], leader(&lab.whole().await?));
+    place(lab, owner).await?;
+    let holder = others(lab, owner)[0];
+    let keep_away = async |to: MachineId, lasts_ms| {
+        let (from, port, since) = (MachineId::OUTSIDE, Some(OPENFLOW_PORT), now());
+        let until = since + Duration::from_millis(lasts_ms);
+        let delay = Damage { from, to, port, loses: Loss::Delayed, since, until };
+        switch.cut(to.0.into());
+        sleep(Duration::from_millis(10)).await;
+        engine::with(move |engine| engine.network.damage.push(delay)).await;
+    };
+    // In this time the log forgets the session.
+    keep_away(holder, 500).await;
+    sleep(Duration::from_millis(480)).await;
+    isolate(lab, holder, Loss::Delayed, now() + Duration::from_millis(250)).await;
+    for machine in others(lab, holder) {
+        keep_away(machine, 100).await;
+    }
+    sleep(Duration::from_millis(20)).await;
+    switch.set_rate(1_000);
+    switch.answers(100).await?;
+    answered_once(&lab.switches).await
 }
 
 pub(super) async fn deaf_standbys(lab: &Lab) -> Verdict {
