@@ -1,6 +1,7 @@
 //! What a match asks of a packet, by the place in the packet: several fields may be views of one place, and
 //! which of them stands in a message depends on the others.
 
+use smallvec::SmallVec;
 use std::collections::BTreeMap;
 
 use super::fields::{FIELDS, FieldInfo, Needs, Place, Style, TUN_METADATA, ones};
@@ -11,12 +12,15 @@ use crate::{Field, Match, PortNo};
 /// The bits that are asked for.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Asked {
-    places: BTreeMap<Place, Bits>,
+    places: Places<Bits>,
     /// Options of tunnels: their values and masks.
     options: BTreeMap<Place, (Vec<u8>, Option<Vec<u8>>)>,
     /// Fields of experimenters.
     pub(super) others: Vec<Field>,
 }
+
+/// A value for each of a few places. An application may write a flow for each packet, and a map would allocate for it.
+pub(super) type Places<T> = SmallVec<[(Place, T); 6]>;
 
 /// A value, and which of its bits count. The others are 0.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -35,12 +39,12 @@ impl Bits {
 
 impl Asked {
     pub(super) fn bits(&self, place: Place) -> Bits {
-        self.places.get(&place).copied().unwrap_or_default()
+        self.places.iter().find(|(it, _)| *it == place).map_or(Bits::ANY, |(_, bits)| *bits)
     }
 
     /// Returns what is asked of a field, counted from its own lowest bit.
     pub(super) fn field(&self, field: &FieldInfo) -> Bits {
-        let Some(&Bits { value, mask }) = self.places.get(&field.place) else { return Bits::ANY };
+        let Bits { value, mask } = self.bits(field.place);
         let bits = field.matched_bits();
         Bits { value: value >> field.shift & bits, mask: mask >> field.shift & bits }
     }
@@ -73,13 +77,16 @@ impl Asked {
 
     /// Takes a whole place as known.
     pub(super) fn assume(&mut self, place: Place, known: Bits) {
-        self.places.insert(place, known);
+        match self.places.iter_mut().find(|(it, _)| *it == place) {
+            Some((_, bits)) => *bits = known,
+            None => self.places.push((place, known)),
+        }
     }
 
     fn replace(&mut self, place: Place, bits: u128, new: Bits) {
-        let old = self.places.entry(place).or_default();
-        old.value = old.value & !bits | new.value & bits;
-        old.mask = old.mask & !bits | new.mask & bits;
+        let old = self.bits(place);
+        let value = old.value & !bits | new.value & bits;
+        self.assume(place, Bits { value, mask: old.mask & !bits | new.mask & bits });
     }
 
     /// Asks for an option of a tunnel, and returns whether it was not asked for before.
@@ -144,13 +151,13 @@ impl Asked {
     }
 
     /// Returns the match, and the bits that it cannot hold since the packets have no such field.
-    pub(super) fn to_match(&self) -> (Match, BTreeMap<Place, u128>) {
-        let mut left: BTreeMap<Place, u128> =
+    pub(super) fn to_match(&self) -> (Match, Places<u128>) {
+        let mut left: Places<_> =
             self.places.iter().map(|(place, bits)| (*place, bits.mask)).collect();
-        let mut fields = Vec::new();
+        let mut fields = SmallVec::<[Field; 4]>::new();
         let mut implies_ethernet = false;
         let options = (!self.options.is_empty()).then_some(&Place::ErspanIdx);
-        for field in FieldInfo::at(self.places.keys().chain(options)) {
+        for field in FieldInfo::at(self.places.iter().map(|(place, _)| place).chain(options)) {
             let asked = self.field(field);
             if field.place == Place::ErspanIdx {
                 fields.extend(self.tunnel_options());
@@ -159,7 +166,7 @@ impl Asked {
             if asked.mask == 0 || !self.has(field.needs) || !is_whole() && !field.maskable {
                 continue;
             }
-            if let Some(left) = left.get_mut(&field.place) {
+            if let Some((_, left)) = left.iter_mut().find(|(place, _)| *place == field.place) {
                 *left &= !(field.matched_bits() << field.shift);
             }
             // The default, which is said only if nothing else says it.
@@ -171,15 +178,13 @@ impl Asked {
         }
         let packet_type = self.bits(Place::PacketType);
         if packet_type.mask != 0 && packet_type.value == 0 && !implies_ethernet {
-            fields.splice(0..0, oxm(&FIELDS[0], packet_type));
+            oxm(&FIELDS[0], packet_type).into_iter().for_each(|it| fields.insert(0, it));
         }
         fields.extend(self.others.iter().cloned());
         // Whether there is a priority does not matter without a tag.
         let tag = self.bits(Place::VlanTci);
-        if tag.mask & !tag.value & TAG != 0 {
-            left.remove(&Place::VlanTci);
-        }
-        left.retain(|_, mask| *mask != 0);
+        let is_untagged = tag.mask & !tag.value & TAG != 0;
+        left.retain(|(place, mask)| *mask != 0 && !(is_untagged && *place == Place::VlanTci));
         (fields.into_iter().collect(), left)
     }
 

@@ -187,7 +187,7 @@ impl Needs {
 impl FieldInfo {
     /// Returns the field that has this name in a match.
     pub(super) fn named(name: &str) -> Option<&'static FieldInfo> {
-        BY_NAME.get(name).copied()
+        BY_NAME.get(&(name.len(), name)).copied()
     }
 
     /// Returns the field that an action names so: as in a match, or by the name of its number.
@@ -219,7 +219,9 @@ impl FieldInfo {
 
     /// Returns all names in a match.
     pub(super) fn all_names() -> impl Iterator<Item = &'static str> {
-        BY_NAME.keys().copied()
+        let mut names = Vec::from_iter(BY_NAME.keys().map(|(_, name)| *name));
+        names.sort_unstable();
+        names.into_iter()
     }
 
     /// Returns how actions name it.
@@ -256,9 +258,13 @@ pub(super) fn ones(bits: u16) -> u128 {
     1_u128.checked_shl(bits.into()).map_or(u128::MAX, |above| above - 1)
 }
 
-static BY_NAME: LazyLock<BTreeMap<&'static str, &'static FieldInfo>> = LazyLock::new(|| {
-    all().flat_map(|field| field.names.iter().map(move |name| (*name, field))).collect()
-});
+/// The length comes first, so that a search compares few names.
+static BY_NAME: LazyLock<BTreeMap<(usize, &'static str), &'static FieldInfo>> =
+    LazyLock::new(|| {
+        all()
+            .flat_map(|field| field.names.iter().map(move |name| ((name.len(), *name), field)))
+            .collect()
+    });
 
 static BY_HEADER_NAME: LazyLock<BTreeMap<&'static str, &'static FieldInfo>> = LazyLock::new(|| {
     all().flat_map(|field| field.headers.iter().map(move |(name, _)| (*name, field))).collect()

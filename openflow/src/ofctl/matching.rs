@@ -151,7 +151,7 @@ impl<'t, 'p> MatchReader<'t, 'p> {
         }
         let (fields, left) = asked.to_match();
         for Said { name, place, needs } in &self.said {
-            if left.contains_key(place) {
+            if left.iter().any(|(it, _)| it == place) {
                 let reason = match needs {
                     Needs::Nothing => Reason::Mask,
                     needs if self.asked.has(*needs) => Reason::Mask,

@@ -144,8 +144,10 @@ pub fn meter_config(meter: &MeterConfig) -> Shown<'_, MeterConfig> {
 
 /// Tells whether a version of OpenFlow can say a message, such as a flow; the error names what it lacks.
 pub fn can_say(version: Version, message: &Message) -> Result<(), EncodeError> {
-    encode(version, Xid(0), message, &mut Vec::new())
+    encode(version, Xid(0), message, &mut Vec::with_capacity(USUAL_MESSAGE_BYTES))
 }
+
+const USUAL_MESSAGE_BYTES: usize = 256;
 
 /// Priority of a flow that says none (`OFP_DEFAULT_PRIORITY`).
 pub const DEFAULT_PRIORITY: u16 = 0x8000;

@@ -96,9 +96,10 @@ impl<'t> Iterator for Items<'t> {
     type Item = Item<'t>;
 
     fn next(&mut self) -> Option<Item<'t>> {
-        let start = self.0.text.find(|c: char| c != ',' && !SPACE.contains(&c))?;
+        let start = self.0.text.bytes().position(|byte| !is_separator(byte))?;
         let (_, text) = self.0.split_at(start);
-        let length = text.text.find([':', '=', '(', ',', ' ', '\t', '\r', '\n']);
+        let length =
+            text.text.bytes().position(|it| matches!(it, b':' | b'=' | b'(') || is_separator(it));
         let (name, rest) = text.split_at(length.unwrap_or(text.text.len()));
         let length = match rest.text.as_bytes().first() {
             Some(b':' | b'=') => value_length(&rest.text[1..], false),
@@ -133,11 +134,15 @@ fn value_length(text: &str, parenthesized: bool) -> usize {
             b'(' => level += 1,
             b')' if level > 0 => level -= 1,
             b')' if parenthesized => return at,
-            b',' | b' ' | b'\t' | b'\r' | b'\n' if level == 0 && !parenthesized => return at,
+            _ if is_separator(byte) && level == 0 && !parenthesized => return at,
             _ => {}
         }
     }
     text.len()
+}
+
+fn is_separator(byte: u8) -> bool {
+    matches!(byte, b',' | b' ' | b'\t' | b'\r' | b'\n')
 }
 
 const SPACE: &[char] = &[' ', '\t', '\r', '\n'];

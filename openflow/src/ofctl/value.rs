@@ -89,17 +89,14 @@ fn masked_address(
 
 fn parse_mac(piece: Piece<'_>) -> Result<u128, ParseError> {
     let wrong = || piece.expected("an Ethernet address, such as 02:00:00:00:00:01");
-    let pairs: Vec<&str> = piece.text().split(':').collect();
-    let is_pair = |pair: &&str| (1..=2).contains(&pair.len()) && !pair.starts_with('+');
-    if pairs.len() != 6 || !pairs.iter().all(is_pair) {
-        return Err(wrong());
-    }
-    let mut address = 0;
-    for pair in pairs {
-        let octet = u8::from_str_radix(pair, 16).map_err(|_| wrong())?;
-        address = address << 8 | u128::from(octet);
-    }
-    Ok(address)
+    let digit = |byte: u8| char::from(byte).to_digit(16);
+    let mut octets = piece.text().as_bytes().split(|byte| *byte == b':').map(|pair| match *pair {
+        [low] => digit(low),
+        [high, low] => Some(digit(high)? << 4 | digit(low)?),
+        _ => None,
+    });
+    let address = (0..6).try_fold(0, |address, _| Some(address << 8 | u128::from(octets.next()??)));
+    address.filter(|_| octets.next().is_none()).ok_or_else(wrong)
 }
 
 pub(super) fn parse_ipv4(piece: Piece<'_>) -> Result<u128, ParseError> {
@@ -250,3 +247,16 @@ const FRAGMENTS: [(&str, Bits); 7] = [
     ("not_later", Bits { value: 0, mask: 2 }),
     ("later", Bits { value: 2, mask: 2 }),
 ];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_ethernet_address_has_six_parts_of_one_or_two_digits() {
+        assert_eq!(parse_mac(Piece::new("2:0:Ab:c:00:fF")), Ok(0x0200_ab0c_00ff));
+        for end in ["", ":", ":6:", ":6:7", ":006", ":+6", ":g", ":é"] {
+            assert!(parse_mac(Piece::new(&format!("1:2:3:4:5{end}"))).is_err(), "{end}");
+        }
+    }
+}

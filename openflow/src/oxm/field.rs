@@ -1,3 +1,4 @@
+use std::borrow::Cow;
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
@@ -85,7 +86,7 @@ impl Field {
     /// Returns a field that is not standard, or nothing if it cannot stand in a message: id or
     /// payload too long, or a mask as wide as its value not.
     pub fn raw(id: FieldId, value: &[u8], mask: Option<&[u8]>) -> Option<Self> {
-        let payload = [value, mask.unwrap_or_default()].concat();
+        let payload = mask.map_or(Cow::Borrowed(value), |mask| [value, mask].concat().into());
         let experimental = id.class == FieldId::EXPERIMENTER;
         let room = MAX_PAYLOAD - if experimental { EXPERIMENTER_ID } else { 0 };
         let fits = payload.len() <= room
