@@ -59,23 +59,27 @@ class Runner:
     def answer(self, batch: pb.ToApp) -> Iterator[pb.FromApp]:
         """Handles the inputs of one message, and yields at least one answer."""
         self._shared.encode = _encoder(batch.level)
-        answer, began = pb.FromApp(), time.perf_counter_ns()
-        for it in batch.inputs:
-            if (now := time.perf_counter_ns()) - began > ANSWER_WITHIN_NS:
-                answer.busy_us = (now - began) // 1_000
-                yield answer
-                answer, began = pb.FromApp(), now
-            kind, number = it.WhichOneof("kind"), it.number
+        inputs, is_last = iter(batch.inputs), False
+        while not is_last:
+            answer = pb.FromApp()
+            is_last = self._fill(answer, inputs)
+            yield answer
+
+    def _fill(self, answer: pb.FromApp, inputs: Iterator[pb.Input]) -> bool:
+        """Handles inputs until the answer is due. Returns whether none is left."""
+        began, add_reply = time.perf_counter_ns(), answer.replies.add
+        is_last = False
+        for it in inputs:
+            kind = it.WhichOneof("kind")
             if kind == "work":
                 self._begin(partial(self._work, it))
             elif kind == "update":
                 # Loading is no work of a handler, so it does not count as the switch's load.
-                answer.busy_us = (now - began) // 1_000 if answer.replies else 0
+                answer.busy_us = (time.perf_counter_ns() - began) // 1_000 if answer.replies else 0
                 self._update(it, answer)
-                yield answer
-                answer, began = pb.FromApp(), time.perf_counter_ns()
-            elif number:
-                reply = answer.replies.add()
+                return False
+            elif number := it.number:
+                reply = add_reply()
                 reply.number = number
                 self._transact(it, kind, reply)
             elif kind == "load":
@@ -86,8 +90,12 @@ class Runner:
                 self._shared.rewound = self._shared.cluster._with(it.rewind.cluster)
             elif kind == "lost" and self._switches.pop(it.dpid, None):
                 self._lose(it.dpid)
+            if time.perf_counter_ns() - began > ANSWER_WITHIN_NS:
+                break
+        else:
+            is_last = True
         answer.busy_us = (time.perf_counter_ns() - began) // 1_000
-        yield answer
+        return is_last
 
     def _update(self, it: pb.Input, answer: pb.FromApp) -> None:
         switch = self._switches[it.dpid]
@@ -127,7 +135,8 @@ class Runner:
         try:
             if kind == "packet":
                 handler, packet = self._app.handlers.get(kind), event.packet
-                reply.passes = handler is None or handler(switch, Packet(packet.in_port, packet.data, packet)) is PASS
+                if handler is None or handler(switch, Packet(packet.in_port, packet.data, packet)) is PASS:
+                    reply.passes = True
             elif kind:
                 self._handle(switch, event, kind)
                 reply.passes = True
