@@ -150,3 +150,28 @@ pub(crate) fn paths(at: Layout, dpid: Dpid, routes: &Routes) -> Section {
     flows.add(at.flow(Stage::Path, 0, &Cube::any(), [at.run(Stage::Flood)]));
     flows.finish()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Topology;
+    use crate::declared::Setup;
+    use crate::tests::link;
+    use openflow::ofctl;
+
+    #[test]
+    fn fragments_choose_their_path_by_their_addresses_alone() {
+        let cables = [link(1, 1, 2, 1), link(1, 2, 2, 2)];
+        let topology =
+            Topology::with_segments(cables.into_iter().flat_map(|it| [it, it.reversed()]), []);
+        let at = Layout::new(&Setup { has_fifth_level: true, ..Setup::default() }, true);
+        let mut flows = paths(at, Dpid(1), &topology.routes(Dpid(1))).to_vec();
+        flows.sort_by_key(|flow| std::cmp::Reverse(flow.priority));
+        let texts = Vec::from_iter(flows.iter().map(|flow| ofctl::flow(flow).to_string()));
+        for family in [",ip,", ",ipv6,"] {
+            let parts = [family, "nw_frag=yes", "bundle_load(symmetric_l3,"];
+            let has_all = |text: &String| parts.iter().all(|part| text.contains(part));
+            assert!(texts[..2].iter().any(has_all), "{texts:#?}");
+        }
+    }
+}
