@@ -148,17 +148,19 @@ async fn a_cluster_that_is_recovered_on_another_machine_stops_the_former_at_a_sh
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn one_member_that_is_restored_by_mistake_does_not_stop_the_majority() {
-    let mut cluster = start_cluster(long_leases()).await;
-    let (file, config) = (path(&cluster, "state"), cluster.configuration(3));
-    expect(&cluster, &format!("snapshot save {file}"), DONE).await;
-    lose_disk(&mut cluster, 3).await;
-    expect(&cluster, &format!("snapshot restore {file} --config {}", config.display()), DONE).await;
+    let mut lab = start_with(1, long_leases()).await;
+    let cluster = &mut lab.cluster;
+    let (file, config) = (path(cluster, "state"), cluster.configuration(3));
+    expect(cluster, &format!("snapshot save {file}"), DONE).await;
+    lose_disk(cluster, 3).await;
+    expect(cluster, &format!("snapshot restore {file} --config {}", config.display()), DONE).await;
     cluster.run(3).unwrap();
-    until_logged(&cluster, 3, "serving").await;
-    // A node asks all members at its start.
+    until_logged(cluster, 3, "serving").await;
+    // A node asks all members at its start. It may register before their answers, but accepts switches only afterwards.
     cluster.kill(2).await.unwrap();
+    let before = log_lines(cluster, 2, "session up");
     cluster.run(2).unwrap();
-    until("its return", async || ensure(log_lines(&cluster, 2, "registered with") > 1, 2)).await;
+    until("its return", async || ensure(log_lines(cluster, 2, "session up") > before, 2)).await;
     cluster.check_alive().unwrap();
 }
 
