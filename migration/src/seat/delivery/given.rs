@@ -180,6 +180,14 @@ mod tests {
     }
 
     #[test]
+    fn an_echo_from_the_time_of_another_owner_confirms_nothing() {
+        let mut given = Given::default();
+        given.ask(Some(packet(5).0));
+        given.inherit(std::iter::empty());
+        assert_eq!([given.handle_reply(), given.handle_reply()], [None, None]);
+    }
+
+    #[test]
     fn one_answer_with_many_packet_outs_confirms_no_equal_packet() {
         let (mut given, data) = (Given::default(), packet(0).1);
         (1..=100).for_each(|n| given.give(packet(n).0, &data));
