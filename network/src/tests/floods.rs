@@ -22,16 +22,3 @@ fn floods_that_were_held_back_are_no_burst() {
     (0..FLOOD_BURST + 103).for_each(|_| drop(bench.broadcast(1, 1)));
     assert_eq!(bench.dropped(DropReason::OverBudget), 3);
 }
-
-#[test]
-fn a_flood_that_returns_to_a_failed_segment_is_not_flooded_again() {
-    let mut bench = Bench::settled();
-    let failed = [link(2, 7, SELF, 1)].into();
-    bench.topology = Topology::with_segments([], []).with_closed([].into(), failed);
-    bench.tick();
-    assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4]);
-    bench.broadcast(1, 1);
-    assert_eq!(bench.dropped(DropReason::Blocked), 1);
-    bench.pass(Duration::from_secs(1));
-    assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4], "the host may repeat its frame");
-}

@@ -1,4 +1,4 @@
-//! Which cables an owner declares failed. The switch's port 1 has a cable to switch 2.
+//! Which cables an owner declares failed, and what follows. The switch's port 1 has a cable to switch 2.
 
 use super::*;
 use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST, source_address};
@@ -135,6 +135,19 @@ fn the_hosts_of_a_segment_do_not_hide_its_failure() {
         .with_spares([(Dpid(2), [].into())].into());
     assert_eq!(failure(&mut bench, SOUND, 50), None);
     assert!(failure(&mut bench, Cable { echoes: false, ..SOUND }, 22).is_some());
+}
+
+#[test]
+fn a_flood_that_returns_to_a_failed_segment_is_not_flooded_again() {
+    let mut bench = Bench::settled();
+    let failed = [link(2, 7, SELF, 1)].into();
+    bench.topology = Topology::with_segments([], []).with_closed([].into(), failed);
+    bench.tick();
+    assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4]);
+    bench.broadcast(1, 1);
+    assert_eq!(bench.dropped(DropReason::Blocked), 1);
+    bench.pass(Duration::from_secs(1));
+    assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4], "the host may repeat its frame");
 }
 
 fn at_sixth_level() -> Bench {

@@ -142,7 +142,7 @@ fn value_length(text: &str, parenthesized: bool) -> usize {
 }
 
 fn is_separator(byte: u8) -> bool {
-    matches!(byte, b',' | b' ' | b'\t' | b'\r' | b'\n')
+    byte == b',' || SPACE.contains(&char::from(byte))
 }
 
 const SPACE: &[char] = &[' ', '\t', '\r', '\n'];
