@@ -48,6 +48,20 @@ impl Table {
         Ok(table)
     }
 
+    /// Returns the same table with the column `name` at its end.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_last(mut self, name: &str) -> Self {
+        let width = self.columns.len();
+        if let Some(place) = self.columns.iter().position(|column| column == name) {
+            for cells in self.rows.iter_mut().chain([&mut self.columns]) {
+                cells.resize(width, String::new());
+                cells[place..].rotate_left(1);
+            }
+        }
+        self
+    }
+
     /// Returns the line of column names.
     pub fn header(&self) -> String {
         let names: Vec<_> = self.columns.iter().map(|name| as_text(name)).collect();
@@ -149,6 +163,13 @@ mod tests {
         assert_eq!(csv(template, records), expected);
         assert_eq!(csv(template, "[]"), "id,phases_total_us,by,to\n");
         assert_eq!(csv("null", "[]"), "");
+    }
+
+    #[test]
+    fn a_column_moves_to_the_end_with_its_cells() {
+        let records = r#"[{"a": 1, "b": 2}, {"a": 3, "b": 4, "c": 5}]"#;
+        let table = Table::of_json("null", records).unwrap().with_last("a");
+        assert_eq!(table.header() + &table.body(), "b,c,a\n2,,1\n4,5,3\n");
     }
 
     proptest! {

@@ -6,8 +6,10 @@ mod several;
 use super::args::{Common, Migrate, MigrateOptions, Switch};
 use super::exit::{Exit, Failure};
 use super::migration::line;
+use super::out::Format;
 use super::summary::describe;
 use super::{actor, advice, connect, group, out};
+use baton_lab::spreadsheet::Table;
 use baton_pki::utc::millis;
 use baton_proto::admin::{
     GroupMove, MigrateGroupRequest, MigrateRequest, Migration, WatchMigrationsRequest,
@@ -113,10 +115,13 @@ async fn one(
                 ));
             }
             let answer = Answer::new(&record, tracker.asked.elapsed());
-            out::show(common.output, &answer, |_| match record.state.as_str() {
-                "planned" | "unchanged" => line(&record),
-                _ => describe(&record),
-            })?;
+            match common.output {
+                Format::Csv => show_csv(&[answer])?,
+                format => out::show(format, &answer, |_| match record.state.as_str() {
+                    "planned" | "unchanged" => line(&record),
+                    _ => describe(&record),
+                })?,
+            }
             return check_outcome(options, switch, &record);
         }
     }
@@ -241,6 +246,11 @@ impl<'a> Answer<'a> {
         let waited_us = u64::try_from(waited.as_micros()).unwrap_or(u64::MAX);
         Self { record, waited_us: record.outcome.is_some().then_some(waited_us) }
     }
+}
+
+/// Prints rows that begin with a record. Its field `shed` is newer than the columns behind it, which keep their places.
+fn show_csv(rows: &[impl Serialize]) -> Result<(), Failure> {
+    out::csv(Table::of(None, rows).map(|table| table.with_last("shed")))
 }
 
 /// Returns a failure unless the switch moved as requested.

@@ -119,6 +119,7 @@ struct Row {
     reason: String,
     aborted_because: Option<String>,
     backlog_moved: u64,
+    shed: u64,
 }
 
 impl Row {
@@ -139,6 +140,7 @@ impl Row {
             buffered: it.buffered,
             shadowed: it.shadowed,
             backlog_moved: it.backlog_moved,
+            shed: it.shed,
             state_bytes: it.state_bytes,
             messages: it.messages.values().sum(),
             token: it.token,

@@ -1,6 +1,6 @@
 //! Moves several switches independently, a few at a time, and prints one table at the end.
 
-use super::{Answer, Tracker, check_outcome};
+use super::{Answer, Tracker, check_outcome, show_csv};
 use crate::cli::args::{Common, Migrate, MigrateOptions, Switch};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::migration;
@@ -145,6 +145,7 @@ impl Progress<'_> {
             Format::Json => {
                 rows.iter().try_for_each(|row| out::show(Format::Json, row, |_| String::new()))?
             }
+            Format::Csv => show_csv(&rows)?,
             format => out::show(format, &rows, |rows| table(rows, format))?,
         }
         let failed = self.ended.iter().filter_map(|ended| ended.failure.clone());
