@@ -9,7 +9,7 @@ use std::time::Duration;
 #[allow(missing_docs, reason = "a comment would replace the description of the command")]
 #[derive(Clone, Debug, clap::Args)]
 pub struct Demo {
-    /// Moves of the switch with traffic
+    /// Moves of the switch with traffic; the last of several is a race
     #[arg(long, default_value_t = 6, value_name = "N")]
     pub migrations: u32,
     /// Virtual switches; the first has the traffic

@@ -185,12 +185,17 @@ fn welcome(common: &Common, lab: &Lab, plan: Plan) -> String {
     let processes: Vec<_> = lab.processes().map(|id| id.to_string()).collect();
     let (admin, first) = (common.admin.join(","), &processes[0]);
     let http = plan.http();
+    // Without an address, commands prefer a cluster at the usual ports.
+    let choice = match plan.port {
+        args::Lab::USUAL_PORT => String::new(),
+        _ => format!("  export BATON_ADMIN={admin}\n"),
+    };
     let mut text = format!(
         "{nodes} nodes and {switches} switches are up, and hosts exchange ARP requests\n\
          page:    http://{http}/ui/\n\
          metrics: http://{http}/metrics, and all nodes for Prometheus: http://{http}/targets\n\
          API:     BATON_ADMIN={admin}\n\n\
-         In another terminal:\n  baton status\n  baton top\n"
+         In another terminal:\n{choice}  baton status\n  baton top\n"
     );
     if nodes > 1 {
         text += &format!(
@@ -214,6 +219,10 @@ fn not_started(error: &LabError) -> Failure {
         LabError::Port(..) => failure.hint("nothing was started").hint(
             "a node, Mininet or another lab may be running; use other ports: baton lab --port 7653",
         ),
+        LabError::Files { .. } => failure
+            .hint("nothing was started")
+            .hint("start fewer switches or nodes, or raise the limit that `ulimit -H -n` shows"),
+        LabError::Place(_) => failure.hint("nothing was started"),
         LabError::Folder(..) | LabError::Start(_) | LabError::Proxies(_) => {
             failure.hint("everything was stopped and deleted")
         }

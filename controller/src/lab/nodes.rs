@@ -2,9 +2,11 @@
 
 use super::fabric::{ArpStats, Fabric};
 use super::wires::Running;
+use baton_lab::harness::cluster::check_place;
 use baton_lab::harness::process::STARTED_BY;
 use baton_lab::harness::{Diallers, Distances, Failure, Proxy};
 use baton_lab::topology::Network;
+use rustix::process::{Resource, getrlimit};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -55,6 +57,12 @@ pub(crate) enum LabError {
     /// A port is in use.
     #[error("{0} cannot be used: {1}")]
     Port(SocketAddr, #[source] io::Error),
+    /// This process may not open enough files.
+    #[error("it needs {needed} open files, and the hard limit is {limit}")]
+    Files { needed: u64, limit: u64 },
+    /// The nodes could not start in the folder.
+    #[error(transparent)]
+    Place(Failure),
     /// The folder or a file in it cannot be written.
     #[error("{0}: {1}")]
     Folder(PathBuf, #[source] io::Error),
@@ -75,6 +83,8 @@ const HTTP: u16 = 3;
 /// Ports from one node to the next.
 pub(crate) const PORTS_APART: u16 = 10;
 pub(crate) const MAX_NODES: u16 = 9;
+/// Open files of a lab apart from its connections.
+const OTHER_FILES: u64 = 24;
 
 impl Plan {
     fn address(self, node: u16, listener: u16) -> SocketAddr {
@@ -107,6 +117,15 @@ impl Plan {
         Ok(())
     }
 
+    /// Fails if the connections need more than `limit` open files.
+    fn check_files(self, has_proxies: bool, limit: u64) -> Result<(), LabError> {
+        // A proxy needs a listener, and two sockets and two timers for each connection.
+        let (for_switch, for_peer) = if has_proxies { (6, 13) } else { (1, 0) };
+        let (switches, nodes) = (u64::from(self.switches), u64::from(self.nodes));
+        let needed = nodes * (switches * for_switch + (nodes - 1) * for_peer) + OTHER_FILES;
+        if needed > limit { Err(LabError::Files { needed, limit }) } else { Ok(()) }
+    }
+
     fn configuration(self, node: u64, place: u16, dir: &Path, members: &[SocketAddr]) -> String {
         // JSON's strings are TOML's too.
         let data = serde_json::Value::from(dir.join("data").to_string_lossy());
@@ -131,6 +150,9 @@ impl Lab {
         dir: PathBuf,
     ) -> Result<Self, LabError> {
         plan.check_ports()?;
+        let file_limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+        plan.check_files(network.is_some(), file_limit)?;
+        check_place(dir.parent().unwrap_or(&dir)).map_err(LabError::Place)?;
         let (mut members, diallers, mut proxies) =
             (plan.addresses(PEER), Diallers::default(), Vec::new());
         let all = Plan { nodes: plan.max_nodes, ..plan };
@@ -300,6 +322,15 @@ mod tests {
         }
         let usual: Vec<_> = PLAN.admins().iter().map(SocketAddr::port).collect();
         assert_eq!(usual, [6655, 6665, 6675]);
+    }
+
+    #[test]
+    fn the_connections_of_the_switches_must_fit_the_limit_of_open_files() {
+        let fits = |switches, has_proxies| {
+            Plan { switches, ..PLAN }.check_files(has_proxies, 1_024).is_ok()
+        };
+        assert_eq!([fits(300, false), fits(400, false)], [true, false]);
+        assert_eq!([fits(50, true), fits(60, true)], [true, false]);
     }
 
     #[test]

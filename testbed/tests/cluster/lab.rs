@@ -54,6 +54,7 @@ async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind(
     assert!(up.starts_with("3 nodes and 3 switches"), "{up}");
     let variable = line_with(&mut printed, "BATON_ADMIN=").await;
     let admin = variable.split_once('=').unwrap().1.to_owned();
+    assert_eq!(line_with(&mut printed, "export").await, format!("  export BATON_ADMIN={admin}"));
     let kill = line_with(&mut printed, "kill -9").await;
     let first = kill.split_whitespace().nth(2).unwrap();
 

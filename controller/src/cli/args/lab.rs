@@ -27,11 +27,15 @@ pub(in crate::cli) struct Lab {
     #[arg(long, value_name = "TIME", value_parser = super::values::duration)]
     pub(in crate::cli) burst: Option<std::time::Duration>,
     /// Port where node 1 listens for switches; its other ports follow, and those of node 2 are 10 higher
-    #[arg(long, default_value_t = 6653, value_parser = clap::value_parser!(u16).range(1_024..=LAST_PORT))]
+    #[arg(long, default_value_t = Lab::USUAL_PORT, value_parser = clap::value_parser!(u16).range(1_024..=LAST_PORT))]
     pub(in crate::cli) port: u16,
     /// Run your application, such as learn.py, beside each node; may be repeated
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) app: Vec<std::path::PathBuf>,
+}
+
+impl Lab {
+    pub(in crate::cli) const USUAL_PORT: u16 = 6653;
 }
 
 const LAST_PORT: i64 = (u16::MAX - MAX_NODES * PORTS_APART) as i64;

@@ -17,7 +17,7 @@ impl Cluster {
     /// Fails unless `node` is registered, knows a leader and has a lease.
     pub async fn check_ready(&self, node: u64) -> Result<(), String> {
         let (status, body) = self.http(node, "/readyz").await?;
-        ensure(status == 200, format_args!("node {node}: {status} {body}"))
+        ensure(status == 200, format_args!("node {node}: {status} {}", body.trim_end()))
     }
 
     /// Returns the sum of a metric at `node`, or 0. `name` may include all labels of one sample.

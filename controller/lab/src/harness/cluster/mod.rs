@@ -17,7 +17,7 @@ mod network;
 mod node;
 mod ownership;
 mod pki;
-
+mod place;
 mod slow_disk;
 mod small_disk;
 
@@ -26,7 +26,7 @@ pub(super) use network::HAND_OVER;
 pub use network::Network;
 pub use ownership::{Mark, Migrated, Phases, Raced, SwitchState};
 pub use pki::{Pki, credentials};
-
+pub use place::check_place;
 pub use small_disk::SmallDisk;
 
 use crate::harness::proxy::{Classify, Mode, Way};
@@ -144,6 +144,7 @@ impl Cluster {
             )));
         }
         let place = options.place.unwrap_or_else(std::env::temp_dir);
+        check_place(&place)?;
         let directory = tempfile::Builder::new().prefix("baton-").tempdir_in(place);
         let directory = directory.context("make a temporary directory")?;
         let blocks = ((options.nodes + options.joiners) as usize).div_ceil(NODES_PER_BLOCK);
