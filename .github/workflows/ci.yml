@@ -20,16 +20,20 @@ jobs:
   release:
     if: github.ref_type == 'tag'
     needs: test
-    # The Debian package needs the C library of the machine that built it, or a later one.
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-24.04
+    # The Debian package needs the C library that it was built with, so the build uses an older one than the runner has.
+    container: rust:1.95-bookworm
     timeout-minutes: 120
     permissions:
       contents: write
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
-      - run: sudo testbed/tools/install.sh dpkg-dev debhelper python3-venv
+      - run: testbed/tools/install.sh gh python3-venv
       - run: make dist
+      - name: Check that the tag names the version
+        run: ls target/packages/baton_"${GITHUB_REF_NAME#v}"_*.deb
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md.' target/packages/*
         env:
+          GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
