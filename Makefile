@@ -124,7 +124,7 @@ pure-tests shared-tests timed-tests: setup releases nextest
 build-models:
 	$(CARGO) test $(MODELS) --profile model --no-run
 
-models: nextest
+models: nextest ## The model checker and the campaigns of `testbed sim`, optimised
 	$(NEXTEST) $(MODELS) --cargo-profile model
 
 instructions: setup ## Count the instructions of a packet-in, and compare them with the recorded counts (installs Valgrind)
