@@ -2,7 +2,7 @@
 //!
 //! The sender numbers its messages, keeps each until the receiver has acknowledged it, and sends those that it keeps again on a new
 //! connection. No message waits for an acknowledgement. A sender that gets none, or has no room left, drops what it keeps. The receiver
-//! learns that from the gap in the numbers.
+//! learns that from the gap in the numbers. A new process sees no gap before its first message, so that message must tell it.
 
 use std::collections::VecDeque;
 

@@ -272,6 +272,9 @@ pub struct Envelope {
     /// Beside a key: tells the sender's process from its earlier ones.
     #[prost(uint64, tag = "12")]
     pub process: u64,
+    /// A move has lost the sender's last messages. A new process cannot tell that from the numbers.
+    #[prost(bool, tag = "13")]
+    pub follows_loss: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Busy {

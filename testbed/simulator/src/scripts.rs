@@ -64,6 +64,8 @@ pub(crate) enum Script {
     ResetMove,
     /// A `direct` move whose invitation is lost answers each packet-in once
     LostInvitation,
+    /// A winner that has just restarted learns that its source has dropped the invitation
+    DroppedInvitation,
     /// A switch is answered within 5 s if the link from a source to its winner fails after the commit
     CutOffSource,
     /// A winner does not wait long for a source that is cut off from the switch after the marker
@@ -161,6 +163,7 @@ impl Script {
             Self::FullGate => full_gate(&*start(1, "limits.held_packets = 5").await?).await,
             Self::ResetMove => outages::reset_move(&*start(1, "").await?).await,
             Self::LostInvitation => lost_invitation(&*start(1, "").await?).await,
+            Self::DroppedInvitation => dropped_invitation(&*start(1, "").await?).await,
             Self::CutOffSource => cut_off_source(&*start(1, "").await?).await,
             Self::SilentSource => silent_source(&*start(1, "").await?).await,
             Self::OneGuest => one_guest(&*start(2, ONE_GUEST).await?, random).await,
@@ -524,6 +527,32 @@ async fn lost_invitation(lab: &Lab) -> Verdict {
         assert_eq!(tokio::join!(migrate(lab, third, request), reset).0?.state, "done");
     }
     answered_once(&lab.switches).await
+}
+
+/// The first message that the winner's new process gets from the source is the one after the loss.
+async fn dropped_invitation(lab: &Lab) -> Verdict {
+    #[cfg(debug_assertions)]
+    cov_mark::check!(new_process_learns_of_loss);
+    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
+    let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
+    place(lab, from).await?;
+    let request = MigrateRequest { candidates: vec![node(lab, to).await?], ..erc() };
+    switch.set_rate(100);
+    switch.answers(50).await?;
+    // The source gives up within this time, because its messages wait from the first move on. The winner does not.
+    let healed = now() + Duration::from_millis(5_600);
+    cut(from, to, PEER_PORT, healed).await;
+    let by = |protocol: &str| MigrateRequest { protocol: protocol.to_owned(), ..request.clone() };
+    assert_eq!(migrate(lab, third, by("erc-precopy")).await?.state, "aborted");
+    lab.cluster.kill(to, false).await;
+    lab.cluster.start(to).await;
+    sleep(Duration::from_secs(1)).await;
+    assert_eq!(migrate(lab, third, by("direct")).await?.state, "done");
+    let late = now().checked_sub(healed).ok_or("the move did not wait for the source")?;
+    ensure(late < Duration::from_secs(1), format!("it ends {late:?} after the link has healed"))?;
+    switch.quiesce(Duration::from_secs(1)).await;
+    let report = VirtualSwitch::verdict([switch]);
+    Ok(ensure(report.lost == 0, report)?)
 }
 
 async fn deaf_source(lab: &Lab) -> Verdict {

@@ -186,6 +186,8 @@ scripts! {
     #[ignore = "test-all: slow"]
     a_lost_invitation_repeats_no_answer: "lost-invitation",
     #[ignore = "test-all: slow"]
+    a_restarted_winner_learns_of_a_dropped_invitation: "dropped-invitation",
+    #[ignore = "test-all: slow"]
     a_drain_shares_entries_of_the_log_and_overruns_no_target: "large-drain",
     #[ignore = "test-all: slow"]
     one_guest_decides_through_moves_and_failures: "one-guest",

@@ -44,6 +44,8 @@ pub(super) enum Outgoing {
     Busy(Busy),
     /// It only asks for an acknowledgement.
     Probe,
+    /// Messages were dropped during a move.
+    Loss,
 }
 
 /// What has come from one process of a node, on all of its streams.
@@ -107,13 +109,16 @@ impl Peers {
     }
 
     fn give_up(&self, to: NodeId, link: &Link, Lost(messages): &Lost<Outgoing>) {
-        let dropped = messages.iter().filter(|it| !matches!(it, Outgoing::Probe)).count();
+        let dropped =
+            messages.iter().filter(|it| !matches!(it, Outgoing::Probe | Outgoing::Loss)).count();
         if dropped > 0 {
             tracing::warn!(target: log_target::PEERS, %to, dropped, "hand-over messages dropped: the node cannot be reached");
             (0..dropped).for_each(|_| self.metrics.peer_dropped());
         }
         link.was_lost.notify_waiters();
-        self.note_loss(to);
+        if self.note_loss(to) {
+            self.push(to, Outgoing::Loss);
+        }
     }
 
     /// Returns the source, the number and the switch of each running move that this node may win.
@@ -125,8 +130,8 @@ impl Peers {
         })
     }
 
-    /// Tells the sessions whose switches are moving between this node and `node`.
-    fn note_loss(&self, node: NodeId) {
+    /// Tells the sessions whose switches are moving between this node and `node`, and returns whether there are any.
+    fn note_loss(&self, node: NodeId) -> bool {
         let moving: Vec<_> = self.consensus.read(|state| {
             let running = state.migrations().values().filter(|it| !it.state.is_final());
             let shared = running.filter(|it| {
@@ -135,9 +140,10 @@ impl Peers {
             });
             shared.map(|it| it.dpid).collect()
         });
-        for dpid in moving {
+        for &dpid in &moving {
             drop(self.registry.post(dpid, Command::PeerLost(node)));
         }
+        !moving.is_empty()
     }
 
     /// Tells the winners of a node before release 0.6 that messages may have been lost.
@@ -192,9 +198,12 @@ pub(super) async fn inbound(
             ack_at.get_or_insert_with(|| Instant::now() + ACK_DELAY);
             let arrival = inbox.lock().receive(envelope.number);
             match arrival {
-                Arrival::Next => {}
                 Arrival::Repeat => continue,
-                Arrival::AfterLoss => peers.note_loss(from),
+                Arrival::Next if !envelope.follows_loss => {}
+                Arrival::Next | Arrival::AfterLoss => {
+                    mark!(new_process_learns_of_loss, arrival == Arrival::Next);
+                    peers.note_loss(from);
+                }
             }
         }
         if let Some(node) = peers.receive(caller.as_ref(), who.as_ref(), &stream, &envelope) {
@@ -320,8 +329,9 @@ async fn feed(
                 envelope.hosts = records.iter().map(|it| encode(it)).collect()
             }
             Outgoing::Busy(busy) => envelope.busy = Some(busy),
-            Outgoing::Probe if has_acks => {}
-            Outgoing::Probe => continue,
+            Outgoing::Probe | Outgoing::Loss if !has_acks => continue,
+            Outgoing::Probe => {}
+            Outgoing::Loss => envelope.follows_loss = true,
         }
         yield_after(&envelope.payload).await;
         sender.send(envelope).await?;
