@@ -107,6 +107,11 @@ impl PacketGate {
         self.gate.kept().any(|held| held.marker().is_some())
     }
 
+    /// Returns whether an owner holds back behind the marker of a migration that it has not joined yet.
+    pub(super) fn awaits_move(&self) -> bool {
+        self.mode() == Mode::Shadow && self.marker_waits()
+    }
+
     /// Returns the packet-ins that this node has received since its cut, in the switch's order.
     pub(super) fn since_cut(&self) -> impl Iterator<Item = &PacketIn> {
         self.gate.kept().filter(|held| !held.is_handed()).filter_map(Run::packet)

@@ -7,7 +7,6 @@ use super::requests::Request;
 use super::view::LogView;
 use super::{Io, Refused, SeatEvent};
 use crate::Token;
-use crate::gate::Mode;
 use crate::reconcile::{self, Event, Reconciler};
 use openflow::channel::SwitchInfo;
 use openflow::{ErrorCode, Message, Role, RoleRequest, Version};
@@ -112,7 +111,7 @@ impl Roles {
         let owners_role = if log.is_equal { Role::Equal } else { Role::Master };
         let owns = role == owners_role && log.owner == Some(me);
         // An owner that holds back behind an early marker takes nothing over.
-        let awaits_move = cx.gate.mode() == Mode::Shadow && cx.gate.marker_waits();
+        let awaits_move = cx.gate.awaits_move();
         mark!(owner_gets_role_behind_early_marker, owns && awaits_move);
         if !owns || awaits_move || cx.gate.is_open() || cx.gate.is_suspended() {
             return (owns && log.running.is_some()).then_some(Change::MayJoin);

@@ -73,7 +73,7 @@ impl HandOvers {
                     return None;
                 }
                 // A source that is not settled as the one that answers has nothing to hand over: it joins once it is.
-                if gate == Mode::Process || (gate == Mode::Shadow && cx.gate.marker_waits()) {
+                if gate == Mode::Process || cx.gate.awaits_move() {
                     // Where candidates begin, each waits for itself.
                     let is_ready =
                         |node| may_start || is_open_to_all || cx.view.log.standbys.contains(&node);
@@ -166,8 +166,9 @@ impl HandOvers {
         let (me, status) = (cx.out.me(), &cx.view.status);
         // Another controller has taken the switch, which tells this node nothing more.
         let is_outdated = migration.token.is_behind(status.generation);
-        let is_demoted = (cx.gate.is_open() || cx.gate.is_suspended() || is_outdated)
-            && status.role == Role::Slave;
+        let has_answered = cx.gate.is_open() || cx.gate.is_suspended() || cx.gate.awaits_move();
+        let is_demoted = (has_answered || is_outdated) && status.role == Role::Slave;
+        mark!(source_is_demoted_behind_early_marker, is_demoted && cx.gate.awaits_move());
         // What an earlier session held is lost, and it may have asked for the commit.
         if is_demoted || self.is_undecided(&cx.view.log, me) {
             return Some(AbortReason::ChannelLost(me));

@@ -154,6 +154,8 @@ cases! {
         runs(Scenario { delivery: ExactlyOnce, faults: 4, ..crashes(Answers) });
     source_offers_copies_after_refused_answers: 6_160_478,
         runs(Scenario { delivery: ExactlyOnce, faults: 4, ..crashes(Answers) });
+    source_is_demoted_behind_early_marker: 83,
+        runs(weighted(Scenario { only: Some(Fault::Usurper), faults: 1, ..usual(Answers) }));
 }
 
 #[test]
