@@ -5,18 +5,20 @@
     sudo testbed/mininet/lines.py idle [--switches 60] [--rounds 7]
 
 `start` counts the seconds from the end of `net.start()` until 20 random pairs of hosts have pinged each other.
-`idle` compares the processor time of Open vSwitch with that of the same line as plain bridges.
+`idle` takes the processor time of Open vSwitch while no host sends. Both also measure the same line as plain bridges.
 Ends with one JSON object, which has the medians of the shuffled rounds.
 """
 
 # scenario(long, alone): idle --rounds 1
+# scenario(long, alone): start --switches 20 --rounds 1
 
 import argparse
 import json
 import random
 import statistics
 import time
-from collections.abc import Callable
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 
 import sandbox
@@ -42,24 +44,33 @@ def await_pairs(net: Mininet) -> None:
         wait_until("a ping", partial(answers, *pairs.sample(net.hosts, 2)), LIMIT_S)
 
 
-def start_s(switches: int) -> float:
-    with Net(Line(switches), wait_for_hosts=False) as net:
+@contextmanager
+def line(switches: int, is_plain: bool) -> Iterator[Mininet]:
+    net = Mininet(Line(switches), partial(OVSBridge, datapath="user"), controller=None) if is_plain else Net(Line(switches))
+    try:
+        net.start()
+        yield net
+    finally:
+        net.stop()
+
+
+def start_s(switches: int, is_plain: bool) -> float:
+    with line(switches, is_plain) as net:
         began = time.monotonic()
         await_pairs(net)
         return time.monotonic() - began
 
 
-def idle_share(switches: int, is_plain: bool) -> float:
-    net = Mininet(Line(switches), partial(OVSBridge, datapath="user"), controller=None) if is_plain else Net(Line(switches))
-    try:
-        net.start()
+def idle_cores(switches: int, is_plain: bool) -> float:
+    with line(switches, is_plain) as net:
+        # Linux solicits routers at growing intervals. A round of those floods would cost more than all the rest.
+        for node in (*net.hosts, net.switches[0]):
+            node.cmd("sysctl -w net.ipv6.conf.all.disable_ipv6=1")
         await_pairs(net)
         time.sleep(REST_S)
         before = switch_seconds()
         time.sleep(WATCH_S)
         return (switch_seconds() - before) / WATCH_S
-    finally:
-        net.stop()
 
 
 def main() -> None:
@@ -69,13 +80,10 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
     sandbox.enter()
-    cases: dict[str, Callable[[], float]] = {}
-    for size in options.switches or {"start": [100, 200], "idle": [60]}[options.what]:
-        if options.what == "start":
-            cases[f"start_{size}_s"] = partial(start_s, size)
-        else:
-            cases[f"baton_{size}_cores"] = partial(idle_share, size, False)
-            cases[f"plain_{size}_cores"] = partial(idle_share, size, True)
+    measure, sizes, unit = (start_s, [100, 200], "s") if options.what == "start" else (idle_cores, [60], "cores")
+    cases = {
+        f"{kind}_{size}_{unit}": partial(measure, size, kind == "plain") for size in options.switches or sizes for kind in ("baton", "plain")
+    }
     figures: dict[str, list[float]] = {name: [] for name in cases}
     for _ in range(options.rounds):
         for name in random.sample(list(cases), len(cases)):
