@@ -1,6 +1,7 @@
 //! Fixed scenarios that judge timing. On real processes, each would need the machine alone.
 
 mod outages;
+mod sources;
 
 use crate::cluster::{HTTP_PORT, OPENFLOW_PORT, PEER_PORT};
 use crate::engine::{self, Damage, Loss, MachineId, now};
@@ -9,12 +10,13 @@ use crate::steps::stall;
 use baton_lab::harness::switches::What;
 use baton_lab::harness::{LONG, VirtualSwitch, cluster, ensure};
 use baton_proto::admin::{
-    ChangeSettingsRequest, DrainNodeRequest, ListSwitchesRequest, MigrateRequest, Migration,
-    SetAppStateRequest, ShowNodeRequest,
+    DrainNodeRequest, ListSwitchesRequest, MigrateRequest, Migration, SetAppStateRequest,
+    ShowNodeRequest,
 };
 use openflow::Role;
 use outages::{deaf_standbys, late_verdict, moves_after_reconnect, short_outages, split_holders};
 use platform::net::TcpStream;
+use sources::{cut_off_source, deaf_source, dropped_invitation, lost_invitation, silent_source};
 use std::error::Error;
 use std::io::ErrorKind;
 use std::pin::pin;
@@ -503,112 +505,6 @@ async fn full_gate(lab: &Lab) -> Verdict {
     switch.answers(200).await?;
     assert_eq!(master(switch)?, source);
     answered_once(&lab.switches).await
-}
-
-async fn lost_invitation(lab: &Lab) -> Verdict {
-    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
-    let [one, other] = others(lab, third)[..] else { unreachable!("there are three nodes") };
-    // These moves open the streams between the parties.
-    for machine in [one, other, one] {
-        place(lab, machine).await?;
-    }
-    switch.set_rate(1_000);
-    for (from, to) in [(one, other), (other, one)].repeat(2) {
-        switch.answers(100).await?;
-        let candidates = vec![node(lab, to).await?];
-        let request = MigrateRequest { candidates, protocol: "direct".to_owned(), ..erc() };
-        let lasts = Duration::from_millis(50);
-        cut(from, to, PEER_PORT, now() + lasts).await;
-        let reset = async {
-            sleep(lasts).await;
-            assert_eq!(master(switch), Ok(from), "the invitation has arrived");
-            engine::with(move |engine| engine.network.reset(to, PEER_PORT)).await;
-        };
-        assert_eq!(tokio::join!(migrate(lab, third, request), reset).0?.state, "done");
-    }
-    answered_once(&lab.switches).await
-}
-
-/// The first message that the winner's new process gets from the source is the one after the loss.
-async fn dropped_invitation(lab: &Lab) -> Verdict {
-    #[cfg(debug_assertions)]
-    cov_mark::check!(new_process_learns_of_loss);
-    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
-    let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
-    place(lab, from).await?;
-    let request = MigrateRequest { candidates: vec![node(lab, to).await?], ..erc() };
-    switch.set_rate(100);
-    switch.answers(50).await?;
-    // The source gives up within this time, because its messages wait from the first move on. The winner does not.
-    let healed = now() + Duration::from_millis(5_600);
-    cut(from, to, PEER_PORT, healed).await;
-    let by = |protocol: &str| MigrateRequest { protocol: protocol.to_owned(), ..request.clone() };
-    assert_eq!(migrate(lab, third, by("erc-precopy")).await?.state, "aborted");
-    lab.cluster.kill(to, false).await;
-    lab.cluster.start(to).await;
-    sleep(Duration::from_secs(1)).await;
-    assert_eq!(migrate(lab, third, by("direct")).await?.state, "done");
-    let late = now().checked_sub(healed).ok_or("the move did not wait for the source")?;
-    ensure(late < Duration::from_secs(1), format!("it ends {late:?} after the link has healed"))?;
-    switch.quiesce(Duration::from_secs(1)).await;
-    let report = VirtualSwitch::verdict([switch]);
-    Ok(ensure(report.lost == 0, report)?)
-}
-
-async fn deaf_source(lab: &Lab) -> Verdict {
-    let switch = &lab.switches[0];
-    let request =
-        ChangeSettingsRequest { delivery: Some("best-effort".into()), ..Default::default() };
-    lab.client(master(switch)?).change_settings(request).await?;
-    // The source waits for a packet-in after its cut only if they come steadily.
-    switch.set_rate(50);
-    for _ in 0..4 {
-        switch.answers(20).await?;
-        let to = others(lab, master(switch)?)[0];
-        let candidates = vec![node(lab, to).await?];
-        let request = MigrateRequest { candidates, protocol: "erc-e2s-s2e".to_owned(), ..erc() };
-        let moved = migrate(lab, to, request).await?;
-        ensure(moved.window_us.is_some_and(|it| it < 50_000), moved)?;
-        place(lab, others(lab, to)[0]).await?;
-    }
-    answered_once(&lab.switches).await
-}
-
-async fn cut_off_source(lab: &Lab) -> Verdict {
-    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
-    let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
-    place(lab, from).await?;
-    switch.set_rate(100);
-    switch.answers(50).await?;
-    let marker = switch.trap(|moment| moment.what == What::Marker, || {});
-    let fault = async {
-        marker.await.expect("the switch runs");
-        cut(from, to, PEER_PORT, Duration::MAX).await;
-    };
-    tokio::join!(place(lab, to), fault).0?;
-    answered_once(&lab.switches).await?;
-    let report = VirtualSwitch::verdict([switch]);
-    Ok(ensure((3_000_000..5_000_000).contains(&report.longest_gap_us), report)?)
-}
-
-async fn silent_source(lab: &Lab) -> Verdict {
-    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
-    let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
-    place(lab, from).await?;
-    switch.set_rate(100);
-    switch.answers(50).await?;
-    let marker = switch.trap(|moment| moment.what == What::Marker, || {});
-    let fault = async {
-        marker.await.expect("the switch runs");
-        // The source still gets the marker and commits, but its barrier is lost.
-        cut(from, MachineId::OUTSIDE, OPENFLOW_PORT, Duration::MAX).await;
-        sleep(Duration::from_millis(10)).await;
-        cut(MachineId::OUTSIDE, from, OPENFLOW_PORT, Duration::MAX).await;
-    };
-    tokio::join!(place(lab, to), fault).0?;
-    switch.answers(50).await?;
-    let report = VirtualSwitch::verdict([switch]);
-    Ok(ensure((200_000..2_000_000).contains(&report.longest_gap_us), report)?)
 }
 
 async fn large_drain(lab: &Lab) -> Verdict {
