@@ -3,8 +3,8 @@
 use crate::harness::{Context, Failure, LONG, ensure, wait_until};
 use crate::preparation::{self, Roles};
 use baton_proto::admin::{
-    ListSwitchesRequest, MigrateRequest, Migration, ShowMigrationRequest, StatusReply,
-    StatusRequest, Switch,
+    ListSwitchesRequest, MigrateRequest, Migration, ShowMigrationRequest, ShowSwitchRequest,
+    StatusReply, StatusRequest, Switch,
 };
 use baton_proto::client::{self, Client};
 use migration::ownership::{Protocol, Rule};
@@ -75,8 +75,27 @@ impl Admin {
                 return Ok(roles);
             };
             self.migrate(switch, step.protocol, vec![step.target], preparation::REASON).await?;
+            // A source that stays EQUAL asks for that role after its move. The next move would count that time as its own.
+            wait_until("the roles of the log at the switch", LONG, async || {
+                self.has_equals(switch).await
+            })
+            .await?;
         }
         Err(Failure::new("move a switch", "the roles that its protocol needs do not come about"))
+    }
+
+    /// Fails unless the switch has granted the role `EQUAL` to each node that has it in the log.
+    async fn has_equals(&mut self, switch: usize) -> Result<(), String> {
+        let request =
+            ShowSwitchRequest { dpid: Dpid(switch as u64 + 1).to_string(), linearizable: false };
+        let shown = self.ask(async |it| it.show_switch(request).await.context("show the switch"));
+        let shown = shown.await?.into_inner();
+        let equals = shown.switch.unwrap_or_default().equals;
+        let seats = shown.seats.iter().filter(|it| equals.contains(&it.node));
+        ensure(
+            seats.flat_map(|it| &it.session).all(|it| it.role == "equal"),
+            "a role is not granted",
+        )
     }
 
     /// Moves a switch, and waits until the move ends or the node that was asked is struck.
