@@ -42,6 +42,8 @@ pub(crate) struct DriverState {
     pub(crate) apps: AppLinks,
     /// Whether this node takes part in a hand-over.
     pub(crate) is_party: bool,
+    /// Whether its part has ended in the current call of the seat.
+    pub(crate) has_left: bool,
     /// Whether the seat has followed all that the log held when this session began.
     pub(crate) knows_log: bool,
     /// This session's cursor in the events of unplugged hosts.
@@ -73,6 +75,7 @@ impl DriverState {
             round_trip: Default::default(),
             apps: Default::default(),
             is_party: false,
+            has_left: false,
             knows_log: false,
             unplugged,
             directory,

@@ -182,6 +182,13 @@ impl Switch {
         if self.state.directory.recall(self.seat.mode() == Mode::Discard) {
             self.seat.release_directory();
         }
+        // Until its next tick, a node that has taken over a backlog would win races as if it were idle.
+        if std::mem::take(&mut self.state.has_left) {
+            let backlog = self.seat.backlog(io.node.clock.elapsed());
+            if backlog.packets > 0 {
+                io.node.load.note_wait(backlog.waited);
+            }
+        }
     }
 
     /// Handles an expired timer.

@@ -92,6 +92,8 @@ pub(crate) enum Script {
     DeafStandbys,
     /// A move reports the packet-ins that its overloaded source drops meanwhile
     SheddingMove,
+    /// A node that has just taken over a backlog loses the next race to an idle one
+    FreshBacklog,
     /// A node gets leases again after a verdict against it has committed late
     LateVerdict,
     /// A source that has become a slave without copies ends its move, although the switch sends it nothing more
@@ -155,6 +157,7 @@ impl Script {
                 shedding_move(&*start(1, "lab.capacity = 100\nlimits.held_packets = 100").await?)
                     .await
             }
+            Self::FreshBacklog => fresh_backlog(&*start(2, "lab.capacity = 100").await?).await,
             Self::LateVerdict => late_verdict(&*start(1, "").await?).await,
             Self::DeafSource => deaf_source(&*start(1, "").await?).await,
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
@@ -205,6 +208,28 @@ async fn shedding_move(lab: &Lab) -> Verdict {
     let request = MigrateRequest { candidates: vec![node(lab, to).await?], ..erc() };
     let reported = migrate(lab, to, request).await?.shed;
     Ok(ensure((1..=shed(lab).await? - before).contains(&reported), reported)?)
+}
+
+async fn fresh_backlog(lab: &Lab) -> Verdict {
+    lab.switches[0].set_rate(300);
+    sleep(Duration::from_millis(250)).await;
+    lab.switches[0].set_rate(100);
+    // In one round, the idle node might win by chance.
+    for _ in 0..6 {
+        let from = master(&lab.switches[1])?;
+        if master(&lab.switches[0])? != from {
+            place(lab, from).await?;
+        }
+        // The former owner's last report expires.
+        sleep(Duration::from_millis(400)).await;
+        let [busy, idle] = others(lab, from)[..] else { unreachable!("there are three nodes") };
+        let candidates = vec![node(lab, busy).await?, node(lab, idle).await?];
+        place(lab, busy).await?;
+        let race = MigrateRequest { dpid: "2".to_owned(), candidates, ..erc() };
+        let moved = migrate(lab, busy, race).await?;
+        ensure(master(&lab.switches[1])? == idle, moved)?;
+    }
+    Ok(())
 }
 
 async fn young_port(lab: &Lab) -> Verdict {

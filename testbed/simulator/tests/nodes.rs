@@ -199,6 +199,7 @@ scripts! {
     a_node_gets_leases_again_after_a_verdict_that_committed_late: "late-verdict",
     a_source_that_hears_nothing_more_ends_its_move: "deaf-source",
     a_move_reports_what_it_has_shed: "shedding-move",
+    a_node_that_has_just_taken_over_a_backlog_loses_a_race: "fresh-backlog",
     standbys_that_are_cut_off_promise_nothing: "deaf-standbys",
     #[ignore = "test-all: slow"]
     state_outlasts_a_split_from_all_of_its_holders: "split-holders",

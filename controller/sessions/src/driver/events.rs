@@ -83,7 +83,7 @@ impl Driver<'_> {
                 tracing::trace!(target: log_target::SESSION_EVENTS, %dpid, ?action, "next step of a migration")
             }
             SeatEvent::Left { party, outcome, .. } => {
-                self.state.is_party = false;
+                (self.state.is_party, self.state.has_left) = (false, true);
                 self.update_retention();
                 let side = party.engine().side();
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, migration = %party.id(), ?side, ?outcome, "left a migration");
