@@ -80,23 +80,32 @@ pub(super) async fn deaf_source(lab: &Lab) -> Verdict {
 }
 
 pub(super) async fn cut_off_source(lab: &Lab) -> Verdict {
-    let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
-    let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
-    place(lab, from).await?;
-    switch.set_rate(100);
-    switch.answers(50).await?;
-    let marker = switch.trap(|moment| moment.what == What::Marker, || {});
-    let fault = async {
-        marker.await.expect("the switch runs");
+    let switch = &lab.switches[0];
+    fail_at_marker(lab, async |from, to| {
         cut(from, to, PEER_PORT, Duration::MAX).await;
-    };
-    tokio::join!(place(lab, to), fault).0?;
+    })
+    .await?;
     answered_once(&lab.switches).await?;
     let report = VirtualSwitch::verdict([switch]);
     Ok(ensure((3_000_000..5_000_000).contains(&report.longest_gap_us), report)?)
 }
 
 pub(super) async fn silent_source(lab: &Lab) -> Verdict {
+    let switch = &lab.switches[0];
+    fail_at_marker(lab, async |from, _| {
+        // The source still gets the marker and commits, but its barrier is lost.
+        cut(from, MachineId::OUTSIDE, OPENFLOW_PORT, Duration::MAX).await;
+        sleep(Duration::from_millis(10)).await;
+        cut(MachineId::OUTSIDE, from, OPENFLOW_PORT, Duration::MAX).await;
+    })
+    .await?;
+    switch.answers(50).await?;
+    let report = VirtualSwitch::verdict([switch]);
+    Ok(ensure((200_000..2_000_000).contains(&report.longest_gap_us), report)?)
+}
+
+/// Moves the first switch between the two followers under traffic, and calls `fault` with source and target at the marker.
+async fn fail_at_marker(lab: &Lab, fault: impl AsyncFnOnce(MachineId, MachineId)) -> Verdict {
     let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
     let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
     place(lab, from).await?;
@@ -105,13 +114,7 @@ pub(super) async fn silent_source(lab: &Lab) -> Verdict {
     let marker = switch.trap(|moment| moment.what == What::Marker, || {});
     let fault = async {
         marker.await.expect("the switch runs");
-        // The source still gets the marker and commits, but its barrier is lost.
-        cut(from, MachineId::OUTSIDE, OPENFLOW_PORT, Duration::MAX).await;
-        sleep(Duration::from_millis(10)).await;
-        cut(MachineId::OUTSIDE, from, OPENFLOW_PORT, Duration::MAX).await;
+        fault(from, to).await;
     };
-    tokio::join!(place(lab, to), fault).0?;
-    switch.answers(50).await?;
-    let report = VirtualSwitch::verdict([switch]);
-    Ok(ensure((200_000..2_000_000).contains(&report.longest_gap_us), report)?)
+    tokio::join!(place(lab, to), fault).0
 }
