@@ -3,13 +3,6 @@
 use super::common::*;
 use testbed::bench::fleet::{Common, drain, idle, pool, race, ranking};
 
-async fn stays_healthy(nodes: u64, switches: u64, seconds: u64) {
-    let (controllers, long_leases, common) = (3, true, Common::default());
-    let options = pool::Options { nodes, switches, controllers, seconds, long_leases, common };
-    let outcome = pool::run(&options).await.unwrap();
-    assert!(outcome.is_good(), "{outcome:?}");
-}
-
 mod long {
     use super::*;
 
@@ -26,16 +19,20 @@ mod long {
         assert!(costs.now.wake_ups_per_s * 3.0 < costs.released.wake_ups_per_s, "{costs:?}");
     }
 
+    /// `figures.sh times` has the pool of 32 nodes and 2,000 switches, which needs an optimised build.
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "long: judges timing"]
     async fn a_pool_of_7_nodes_and_20_switches_stays_healthy() {
-        stays_healthy(7, 20, 1).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: takes minutes"]
-    async fn a_pool_of_32_nodes_and_2000_switches_stays_healthy() {
-        stays_healthy(32, 2_000, 40).await;
+        let options = pool::Options {
+            nodes: 7,
+            switches: 20,
+            controllers: 3,
+            seconds: 1,
+            long_leases: true,
+            common: Common::default(),
+        };
+        let outcome = pool::run(&options).await.unwrap();
+        assert!(outcome.is_good(), "{outcome:?}");
     }
 
     /// The simulator's tests judge what these two measure.
