@@ -32,8 +32,11 @@ pub(super) struct Liveness {
     cables: BTreeMap<PortNo, Cable>,
     /// Whether the switch has marked a port as live. Open vSwitch clears that mark when BFD or CFM finds a fault.
     shows_live: bool,
-    /// The doubts of this node's last term. A switch that keeps moving would otherwise never be watched for long enough.
+    /// The doubts and missing echoes of this node's last term. A switch that keeps moving would otherwise never be watched for long enough.
     former: BTreeMap<PortNo, Doubt>,
+    /// Whether that term was shorter than [`SHORT_TERM`], and when this node last sent the requests that were due.
+    follows_short_term: bool,
+    watched_at: Duration,
     false_faults: Vec<PortNo>,
 }
 
@@ -98,6 +101,10 @@ const MAX_PROOFS: u8 = 6;
 /// The most that one reading adds to these times: this node or its switch may have stood still.
 const MAX_STEP: Duration = Duration::from_millis(250);
 const REPEAT_AFTER: Duration = Duration::from_secs(2);
+/// A shorter term may have no tick.
+const SHORT_TERM: Duration = Duration::from_millis(200);
+/// A former term's reading counts for so long. After that, the counter must be read again.
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 impl Liveness {
     pub(super) fn new(timeout: Duration) -> Self {
@@ -127,7 +134,7 @@ impl Liveness {
                 is_inherited,
                 heard_at: cx.now,
                 asked_at: None,
-                has_echo: true,
+                has_echo: has_failed || !self.former.contains_key(&to_port),
                 doubt: None,
                 only_echoes: known.map_or(unknown, |cable| cable.only_echoes),
                 proofs: known.map_or(0, |cable| cable.proofs),
@@ -139,12 +146,21 @@ impl Liveness {
         }
     }
 
-    /// Returns what the next term of this node begins with.
-    pub(super) fn for_next_term(&self) -> Self {
-        let kept = |(port, cable): (&PortNo, &Cable)| {
-            Some((*port, Doubt { request: None, unheard: Duration::ZERO, ..cable.doubt? }))
-        };
-        Self { former: self.cables.iter().filter_map(kept).collect(), ..Self::new(self.timeout.0) }
+    /// Returns what the next term of this node begins with, after one of this `length`.
+    pub(super) fn for_next_term(&self, length: Duration) -> Self {
+        let missed = self.cables.iter().filter(|(_, it)| !it.has_echo || it.doubt.is_some());
+        Self {
+            former: missed.map(|(port, it)| (*port, it.doubt.unwrap_or_default())).collect(),
+            follows_short_term: length < SHORT_TERM && !self.cables.is_empty(),
+            watched_at: self.watched_at,
+            ..Self::new(self.timeout.0)
+        }
+    }
+
+    /// Returns, once in a term, whether requests are due that must not wait for a tick.
+    pub(super) fn take_overdue(&mut self, now: Duration) -> bool {
+        std::mem::take(&mut self.follows_short_term)
+            && (!self.former.is_empty() || now >= self.watched_at + LINK_TIMEOUT)
     }
 
     #[inline]
@@ -211,6 +227,7 @@ impl Liveness {
 
     /// Sends the requests that are due.
     pub(super) fn ask(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.watched_at = cx.now;
         for (&port, cable) in &mut self.cables {
             // More requests would only slow down a switch that has not answered the last.
             let request = cable.doubt.and_then(|doubt| doubt.request);
@@ -229,8 +246,8 @@ impl Liveness {
                 (cable.asked_at, cable.has_echo) = (Some(cx.now), cable.has_failed);
             }
             cable.has_echo |= !has_echoes;
-            cable.doubt = is_in_doubt
-                .then(|| cable.doubt.or_else(|| self.former.remove(&port)).unwrap_or_default());
+            let former = || self.former.remove(&port).map(|doubt| doubt.resumed(cx.now));
+            cable.doubt = is_in_doubt.then(|| cable.doubt.or_else(former).unwrap_or_default());
             if let Some(doubt) = &mut cable.doubt {
                 let request = MultipartRequest::new(MultipartRequestBody::PortStats(port));
                 doubt.request =
@@ -313,7 +330,7 @@ impl Cable {
         }
         let is_dropped = !is_unattended && self.only_echoes >= timeout.link_age();
         let dropped = (is_dropped && cx.setup.has_sixth_level).then_some(Verdict::Suspected);
-        // The doubt of a former term counts once the counter has been read again.
+        // After a long pause, a doubt counts once the counter has been read again.
         let doubt = self.doubt.filter(|doubt| !timeout.0.is_zero() && !doubt.unheard.is_zero());
         let Some(doubt) = doubt else { return dropped };
         let silence = if self.reach == Reach::Segment { doubt.unheard } else { doubt.idle };
@@ -345,6 +362,13 @@ impl Cable {
             }
             Verdict::Suspected | Verdict::Failed => out.tell(AppEvent::LinkFailed(link)),
         }
+    }
+}
+
+impl Doubt {
+    fn resumed(self, now: Duration) -> Self {
+        let is_recent = self.count.is_some_and(|(_, at)| now < at + MAX_PAUSE);
+        Self { unheard: if is_recent { self.unheard } else { Duration::ZERO }, ..self }
     }
 }
 

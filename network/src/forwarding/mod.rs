@@ -359,10 +359,16 @@ impl App for Forwarding {
             self.probes.forget_port(cx, port, out);
             self.unplug(cx, port, out);
         }
-        if self.probing_since.is_some() {
+        // A switch that keeps moving may leave before the next tick.
+        let is_overdue = self.probes.liveness.take_overdue(self.now);
+        if is_overdue || self.probing_since.is_some() {
             self.announce(cx, out);
             self.report_links(cx, out);
             self.probing_since = self.probing_since.filter(|_| !self.has_probed());
+        }
+        if is_overdue {
+            self.ask_for_echoes(cx, out);
+            self.judge_cables(cx, out);
         }
         if !self.unresolved.is_empty() {
             self.resolve(cx, out);
@@ -409,7 +415,11 @@ impl App for Forwarding {
         let (floods, stats, vlans_followed) =
             (self.floods.clone(), self.stats, self.vlans_followed);
         let answered = self.answered.as_ref().map(|_| Answered::new(self.seed));
-        let liveness = self.probes.liveness.for_next_term();
+        let liveness = match self.term {
+            Some(term) => self.probes.liveness.for_next_term(self.now.saturating_sub(term.since)),
+            // This node has lost a race.
+            None => std::mem::take(&mut self.probes.liveness),
+        };
         let probing_since = self.probing_since.filter(|_| !self.has_probed());
         let probes = probing_since.map(|_| std::mem::take(&mut self.probes)).unwrap_or_default();
         *self = Self {

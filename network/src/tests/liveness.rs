@@ -59,30 +59,57 @@ fn until(event: fn(Link) -> AppEvent, bench: &mut Bench, cable: Cable, ticks: u3
     (1..=ticks).find(|_| {
         bench.pass(TICK);
         let commands = bench.tick();
-        for command in &commands {
-            match command {
-                Command::Send(Message::PacketOut(it))
-                    if cable.echoes && it.data.starts_with(&ECHO_REQUEST.0) =>
-                {
-                    let echo =
-                        [&ECHO_REPLY.0, &source_address(Dpid(2), PortNo(7)).0, &it.data[12..]]
-                            .concat();
-                    bench.call(|app, cx, out| app.packet_in(cx, &packet_in(1, echo.into()), out));
-                }
-                Command::Send(Message::MultipartRequest(_)) if cable.replies => {
-                    let rx_packets = u64::from(cable.counts_packets) * bench.now.as_millis() as u64;
-                    let body = MultipartReplyBody::PortStats(vec![counters(rx_packets)]);
-                    assert!(bench.app.reply(
-                        Xid(1),
-                        &Message::MultipartReply(MultipartReply::new(body)),
-                        bench.now
-                    ));
-                }
-                _ => {}
-            }
-        }
+        answer(bench, cable, &commands);
         commands.contains(&Command::Tell(event(incoming())))
     })
+}
+
+fn answer(bench: &mut Bench, cable: Cable, commands: &[Command]) {
+    for command in commands {
+        match command {
+            Command::Send(Message::PacketOut(it))
+                if cable.echoes && it.data.starts_with(&ECHO_REQUEST.0) =>
+            {
+                let echo =
+                    [&ECHO_REPLY.0, &source_address(Dpid(2), PortNo(7)).0, &it.data[12..]].concat();
+                bench.call(|app, cx, out| app.packet_in(cx, &packet_in(1, echo.into()), out));
+            }
+            Command::Send(Message::MultipartRequest(_)) if cable.replies => {
+                let rx_packets = u64::from(cable.counts_packets) * bench.now.as_millis() as u64;
+                let body = MultipartReplyBody::PortStats(vec![counters(rx_packets)]);
+                assert!(bench.app.reply(
+                    Xid(1),
+                    &Message::MultipartReply(MultipartReply::new(body)),
+                    bench.now
+                ));
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Lets the switch stay with each of three nodes for `term`, for 20 s; returns when this node suspected the cable.
+fn suspicion_while_moving(cable: Cable, term: Duration) -> Option<Duration> {
+    let mut bench = at_sixth_level();
+    let began = bench.now;
+    while bench.now < began + Duration::from_secs(20) {
+        let state = bench.app.export();
+        bench.app.disowned();
+        bench.pass(2 * term);
+        // As after a lost race.
+        bench.app.disowned();
+        bench.app.import(&state).unwrap();
+        let commands = bench.call(|app, cx, out| app.advance(cx, out));
+        answer(&mut bench, cable, &commands);
+        let ticks = term.div_duration_f64(TICK) as u32;
+        if commands.contains(&Command::Tell(AppEvent::LinkSuspected(incoming())))
+            || until(AppEvent::LinkSuspected, &mut bench, cable, ticks).is_some()
+        {
+            return Some(bench.now - began);
+        }
+        bench.pass(term - ticks * TICK);
+    }
+    None
 }
 
 #[test]
@@ -126,6 +153,34 @@ fn short_terms_add_up() {
         bench.app.disowned();
         failure(&mut bench, DEAD, 7).is_some()
     }));
+}
+
+#[test]
+fn a_switch_that_keeps_moving_loses_its_dead_cable_and_no_other() {
+    for term in [10, 50, 110, 210, 310, 510].map(Duration::from_millis) {
+        let time = suspicion_while_moving(DEAD, term);
+        assert!(time.is_some_and(|it| it < Duration::from_secs(5)), "{time:?} with {term:?}");
+        for cable in [SOUND, Cable { echoes: false, ..SOUND }] {
+            assert_eq!(suspicion_while_moving(cable, term), None, "{term:?}");
+        }
+    }
+}
+
+#[test]
+fn a_term_begins_with_an_echo_request_only_after_a_short_one() {
+    for (ticks, is_expected) in [(0, true), (2, false)] {
+        let mut bench = at_sixth_level();
+        let mut begin = |ticks| {
+            let state = bench.app.export();
+            bench.app.disowned();
+            bench.pass(20 * TICK);
+            bench.app.import(&state).unwrap();
+            let commands = bench.call(|app, cx, out| app.advance(cx, out));
+            failure(&mut bench, SOUND, ticks);
+            commands.iter().any(|it| matches!(it, Command::Send(Message::PacketOut(_))))
+        };
+        assert_eq!([begin(ticks), begin(0)], [false, is_expected]);
+    }
 }
 
 #[test]
