@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Replaces 330 declared flows again and again. Each node's memory may double at most, and its data may take 64 MB."""
+"""Replaces 330 declared flows again and again. Each node's memory may grow by 64 MB, and its data may take 64 MB."""
 
 # scenario(long, busy)
 
@@ -10,7 +10,7 @@ import urllib.request
 import sandbox
 from harness import LONG_LEASES, metric, running_cluster
 
-NODES, FLOWS, MAX_DATA_MB = (1, 2, 3), 330, 64
+NODES, FLOWS, MAX_GROWTH_MB, MAX_DATA_MB = (1, 2, 3), 330, 64, 64
 
 
 def main():
@@ -30,7 +30,7 @@ def main():
                 reply.read()
         after, data = megabytes("process_resident_memory_bytes"), megabytes("baton_data_bytes")
     print(json.dumps({"memory_mb": {"before": before, "after": after}, "data_mb": data}), flush=True)
-    assert all(0 < now <= 2 * then for then, now in zip(before, after))
+    assert all(0 < now <= then + MAX_GROWTH_MB for then, now in zip(before, after))
     assert all(0 < it <= MAX_DATA_MB for it in data)
 
 
