@@ -103,6 +103,9 @@ def try_fault(cluster, bridges, kind, rng):
                 commits.append(commit_ms(cluster, sound))
                 traffic.until_answered()
         wait_until("a whole cluster", cluster.is_whole)
+        # A standby whose connection has stalled seems in step until it reads past the packet-ins that the switch has dropped.
+        traffic.until_answered()
+        wait_until("a whole cluster", cluster.is_whole)
     result = {"kind": kind, "node": victim, "leader": leader, "seemed_healthy": seemed_healthy, **traffic.counts}
     result |= {"wait_ms": traffic.longest_ms, "commit_ms": max(commits)}
     say(result)
