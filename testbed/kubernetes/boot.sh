@@ -105,7 +105,8 @@ start_kubernetes() {
     wait_until 120 kubectl get --raw /readyz
     start kube-controller-manager --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 \
         --service-account-private-key-file key.pem --root-ca-file cert.pem --flex-volume-plugin-dir "$state/plugins"
-    start kube-scheduler --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0
+    # The scheduler sometimes misses that a pod's claim is bound. By default, it looks at that pod again only after five minutes.
+    start kube-scheduler --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 --pod-max-in-unschedulable-pods-duration 30s
     start kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" --root-dir "$state/kubelet" --cert-dir "$state/kubelet-pki" --node-ip $address
     # With masquerading, pods on one bridge reach each other's Services without the module br_netfilter.
     start kube-proxy --kubeconfig "$KUBECONFIG" --proxy-mode nftables --conntrack-max-per-core 0 --oom-score-adj 0 --masquerade-all
