@@ -88,22 +88,18 @@ fn answer(bench: &mut Bench, cable: Cable, commands: &[Command]) {
     }
 }
 
-/// Lets the switch return after `absence`, in which this node loses a race; returns what the new term begins with.
-fn next_term(bench: &mut Bench, absence: Duration) -> Vec<Command> {
-    let state = bench.app.export();
-    bench.app.disowned();
-    bench.pass(absence);
-    bench.app.disowned();
-    bench.app.import(&state).unwrap();
-    bench.call(|app, cx, out| app.advance(cx, out))
-}
-
 /// Lets the switch stay with each of three nodes for `term`, for 20 s; returns when this node suspected the cable.
 fn suspicion_while_moving(cable: Cable, term: Duration) -> Option<Duration> {
     let mut bench = at_sixth_level();
     let began = bench.now;
     while bench.now < began + Duration::from_secs(20) {
-        let commands = next_term(&mut bench, 2 * term);
+        let state = bench.app.export();
+        bench.app.disowned();
+        bench.pass(2 * term);
+        // As after a lost race.
+        bench.app.disowned();
+        bench.app.import(&state).unwrap();
+        let commands = bench.call(|app, cx, out| app.advance(cx, out));
         answer(&mut bench, cable, &commands);
         let ticks = term.div_duration_f64(TICK) as u32;
         if commands.contains(&Command::Tell(AppEvent::LinkSuspected(incoming())))
@@ -175,7 +171,11 @@ fn a_term_begins_with_an_echo_request_only_after_a_short_one() {
     for (ticks, is_expected) in [(0, true), (2, false)] {
         let mut bench = at_sixth_level();
         let mut begin = |ticks| {
-            let commands = next_term(&mut bench, 20 * TICK);
+            let state = bench.app.export();
+            bench.app.disowned();
+            bench.pass(20 * TICK);
+            bench.app.import(&state).unwrap();
+            let commands = bench.call(|app, cx, out| app.advance(cx, out));
             failure(&mut bench, SOUND, ticks);
             commands.iter().any(|it| matches!(it, Command::Send(Message::PacketOut(_))))
         };
