@@ -76,9 +76,10 @@ impl Forwarding {
                 continue;
             }
             self.probes.forget_neighbour(port, peer);
-            let mut stations = self.forget_port(port, out);
-            let place = |station: &Station| cx.directory?.find(*station).map(|it| it.place());
-            stations.retain(|it| place(it) == Some((cx.dpid, port)));
+            self.forget_port(port, out);
+            // The directory also has those that an earlier change of the links has flushed here.
+            let known = cx.directory.into_iter().flat_map(|it| it.at(cx.dpid));
+            let stations = Vec::from_iter(known.filter(|it| it.port == port).map(|it| it.station));
             if !stations.is_empty() {
                 out.tell(AppEvent::Unplugged(stations));
             }

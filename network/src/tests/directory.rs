@@ -229,3 +229,17 @@ fn packet_ins_that_wait_together_get_one_flow_mod_for_each_flow() {
     bench.pass(Duration::from_millis(1));
     assert_eq!(round(&mut bench), (199, 199), "these flows are missing");
 }
+
+#[test]
+fn the_hosts_of_a_failed_segment_are_given_up_also_after_a_flush() {
+    let mut bench = bench();
+    bench.ask(1, 1, ip(9));
+    bench.ask(2, 2, ip(9));
+    let segment = link(2, 7, SELF, 1);
+    // The switch flushes the port when the segment becomes its way to switch 2.
+    bench.topology = Topology::with_segments([], [segment, segment.reversed()]);
+    bench.tick();
+    bench.topology = Topology::with_segments([], []).with_closed([].into(), [segment].into());
+    let unplugged = AppEvent::Unplugged(vec![Station { vlan: 0, address: host(1) }]);
+    assert!(bench.tick().contains(&Command::Tell(unplugged)));
+}
