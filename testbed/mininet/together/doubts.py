@@ -58,6 +58,8 @@ def replies(_):
             assert all(carries(*net.connect("h1", server, address)) for address in net.addresses(server))
         with net.socket("h1", ":") as near, net.socket("h3", ":") as far:
             far.bind(("", 80))
+            # In the first 0.2 s of a host, Baton takes identical frames to it for copies of one flood.
+            assert all(near.sendto(bytes(size), ("fd00:10::3", 80)) and receive(far) for size in paced(range(1, 5), 10))
             assert all(near.sendto(b"x", ("fd00:10::3", 80)) and receive(far) for _ in range(20))
 
 
