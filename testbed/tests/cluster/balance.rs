@@ -52,9 +52,10 @@ async fn loaded(switches: &[(u64, u64)]) -> Lab {
 }
 
 async fn until_waiting(lab: &Lab) {
-    until_status(&lab.cluster, "a backlog at node 1", |status| {
+    until_status(&lab.cluster, "an overload and a backlog at node 1", |status| {
         let first = &status["demands"][0];
         first["node"] == 1
+            && first["demand"].as_f64() > Some(1.0)
             && first["wait_ms"].as_u64() > Some(500)
             && first["dpid"].as_str() > Some("")
     })
