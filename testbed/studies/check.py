@@ -116,9 +116,13 @@ def policies():
 
 
 def agreement():
-    """Virtual time and live runs agree within 20 % on the medians."""
-    for name in ("backbone", "balance"):
-        live, virtual = (example(name, *it)[0].set_index("case")[["total_p50_ms", "mean_response_p50_ms"]] for it in ((), (VIRTUAL,)))
+    """Virtual time and live runs agree within 20 % on the medians. Short links need this disk's time for a commit, which `backbone` measures."""
+    runs = example("backbone"), run(text_of("backbone") + "overheads: {commit: 0}", VIRTUAL)
+    measured, ideal = (pd.read_csv(folder / "migrations.csv").commit_us.median() for _, folder in runs)
+    print(f"a commit takes {measured - ideal:.0f} µs more than its messages", flush=True)
+    for name, overheads in ("backbone", ""), ("balance", f"overheads: {{commit: {max(0, measured - ideal):.0f}us}}"):
+        runs = example(name), run(text_of(name) + overheads, VIRTUAL)
+        live, virtual = (summary.set_index("case")[["total_p50_ms", "mean_response_p50_ms"]] for summary, _ in runs)
         print(live.join(virtual, rsuffix=" virtual").round(2).to_string(), flush=True)
         assert not ((virtual / live - 1).abs() > 0.2).any(axis=None)
 
