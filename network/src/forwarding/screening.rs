@@ -77,7 +77,7 @@ impl Forwarding {
             }
             self.probes.forget_neighbour(port, peer);
             self.forget_port(port, out);
-            // The directory also has those that an earlier change of the links has flushed here.
+            // The directory still has the hosts that an earlier change of the links has flushed here.
             let known = cx.directory.into_iter().flat_map(|it| it.at(cx.dpid));
             let stations = Vec::from_iter(known.filter(|it| it.port == port).map(|it| it.station));
             if !stations.is_empty() {
