@@ -9,8 +9,8 @@ use crate::digest::crc64;
 use crate::recovery::replay;
 use crate::store::{DataLevel, DirLock, Disk, Identity, LogData, SnapshotFile, Space, check_fit};
 use crate::types::Entry;
-use migration::ownership::Ownership;
 use serde::Serialize;
+use state::Ownership;
 
 /// A summary of a data directory.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]

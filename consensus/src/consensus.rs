@@ -22,11 +22,11 @@ use crate::tasks::Tasks;
 use crate::wire::{Answer, Ask, Newcomer};
 use crate::{compaction, election, pace, probes, progress, renewal, standing, timing, voting};
 use migration::NodeId;
-use migration::ownership::{Command, Level, Ownership, Refusal, Reply};
 use openraft::BasicNode;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::base::BoxFuture;
 use openraft::errors::{Fatal, InitializeError, RaftError};
+use state::{Command, Level, Ownership, Refusal, Reply};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -372,13 +372,11 @@ impl Consensus {
     }
 
     /// Returns whether a member has given its last answer at this address.
-    #[doc(hidden)]
     pub fn has_answered_at(&self, node: NodeId, address: &str) -> bool {
         self.core.peers.has_answered_at(node, address)
     }
 
     /// Names an address at which a member is tried while it does not answer at the log's.
-    #[doc(hidden)]
     pub fn suggest_address(&self, node: NodeId, address: String) {
         self.core.peers.configured().insert(node, address);
     }

@@ -7,7 +7,7 @@ use crate::clock::Instant;
 use crate::proto;
 use crate::votes::MAX_VOTERS;
 use migration::NodeId;
-use migration::ownership::LeaseTiming;
+use state::LeaseTiming;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

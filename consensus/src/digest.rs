@@ -3,7 +3,7 @@
 //! CRC-64/XZ over the encoded state. Nodes that applied the same entries have the same bytes in any release, because the
 //! cluster level sets the encoding and all maps are ordered. It detects accidents, but not tampering.
 
-use migration::ownership::Ownership;
+use state::Ownership;
 
 /// Returns the digest of a state. It reads the whole state, so compute it only on demand.
 pub fn digest(state: &Ownership) -> u64 {
@@ -40,7 +40,7 @@ const POLYNOMIAL: u64 = 0xc96c_5795_d787_0f42;
 mod tests {
     use super::*;
     use migration::NodeId;
-    use migration::ownership::{Addresses, Command, Op};
+    use state::{Addresses, Command, Op};
 
     #[test]
     fn the_check_value_of_the_catalogue() {

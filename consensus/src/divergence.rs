@@ -11,9 +11,9 @@
 use crate::core::Core;
 use crate::store::KeptState;
 use crate::types::{LogId, Snapshot, TypeConfig, Vote};
-use migration::ownership::{Broken, Level, Ownership};
 use openraft::raft::AppendEntriesRequest;
 use platform::spawn_blocking;
+use state::{Broken, Level, Ownership};
 use std::sync::PoisonError;
 use tonic::Status;
 

@@ -4,11 +4,11 @@ use crate::raft_wire::{AppendEntriesResponse, Replicated, VoteRequest};
 use crate::types::{Entry, LogId, SnapshotMeta, TypeConfig, Vote};
 use crate::wire::{Ask, Refusal, Renew, Renewed, SnapshotHead};
 use formats::Formats;
-use migration::ownership::{Level, Reply};
 use openraft::raft::{
     AppendEntriesRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
     VoteResponse,
 };
+use state::{Level, Reply};
 use std::path::Path;
 
 #[test]

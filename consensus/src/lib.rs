@@ -1,7 +1,7 @@
-//! Replicates [`migration::ownership`] to every node, and tells a node whether it may act on its copy.
+//! Replicates [`state`] to every node, and tells a node whether it may act on its copy.
 //!
 //! A [`Consensus`] is one node: it appends commands to a Raft log (openraft), stores the log in sled, talks to
-//! the other nodes over gRPC, and applies committed commands. [`migration::ownership`] decides what a command does. This
+//! the other nodes over gRPC, and applies committed commands. [`state`] decides what a command does. This
 //! crate reads a command only to reject one that some members do not know yet, and to accept the `Op::Retire` that a
 //! removed node proposes for itself.
 //!
@@ -18,7 +18,6 @@ mod audit;
 mod client;
 mod clock;
 mod compaction;
-mod compat;
 mod config;
 mod consensus;
 mod core;
@@ -67,7 +66,6 @@ mod proto {
 
 pub use audit::Audit;
 pub use clock::Instant;
-pub use compat::*;
 pub use config::{Authenticator, Config, ConfigError, Dial, Fixed, Timing};
 pub use consensus::{Consensus, Failed, PeerService, StartError};
 pub use delays::Delays;

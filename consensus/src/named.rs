@@ -3,8 +3,8 @@
 use crate::consensus::StartError;
 use crate::store::{DataLevel, DirLock, Identity, IdentityError, aside, file};
 use migration::NodeId;
-use migration::ownership::Naming;
 use serde::{Deserialize, Serialize};
+use state::Naming;
 use std::io;
 use std::path::{Path, PathBuf};
 

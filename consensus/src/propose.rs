@@ -8,12 +8,12 @@ use crate::core::Core;
 use crate::types::{Proposal, TypeConfig};
 use crate::wire::{Answer, Ask, Refusal};
 use migration::NodeId;
-use migration::ownership::{Op, Reply};
 use openraft::ReadPolicy;
 use openraft::errors::{
     ChangeMembershipError, ClientWriteError, ForwardToLeader, LinearizableReadError, RaftError,
 };
 use openraft::raft::linearizable_read::LinearizerOption;
+use state::{Op, Reply};
 use std::time::{Duration, Instant};
 use tokio::time::{timeout, timeout_at};
 use tonic::Code;

@@ -10,9 +10,9 @@ use crate::store::{
     check_fit,
 };
 use crate::types::{Entry, LogId};
-use migration::ownership::Ownership;
 use openraft::EntryPayload;
 use platform::spawn_blocking;
+use state::Ownership;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;

@@ -1,7 +1,7 @@
 //! The timing in force: the configured one, lengthened for the measured [`Delays`].
 //!
 //! Leases and detection decide who may write to a switch, so they change only through the log
-//! ([`migration::ownership::LeaseTiming`]). Elections and deadlines decide only how soon things happen, so each node derives
+//! ([`state::LeaseTiming`]). Elections and deadlines decide only how soon things happen, so each node derives
 //! them by itself.
 
 use crate::clock::Instant;
@@ -10,8 +10,8 @@ use crate::core::Core;
 use crate::delays::{Delays, Inputs};
 use crate::wire::Ask;
 use migration::NodeId;
-use migration::ownership::{Command, LeaseTiming, LeaseTuner, Level, Op};
 use openraft::async_runtime::watch::WatchReceiver;
+use state::{Command, LeaseTiming, LeaseTuner, Level, Op};
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

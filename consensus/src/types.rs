@@ -1,7 +1,7 @@
 //! The types that openraft is instantiated with.
 
-use migration::ownership::{Command, Reply};
 use serde::{Deserialize, Serialize};
+use state::{Command, Reply};
 use std::fmt;
 
 openraft::declare_raft_types!(

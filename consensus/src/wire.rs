@@ -3,9 +3,9 @@
 use crate::proto;
 use crate::types::{LeaderId, SnapshotMeta, Vote};
 use migration::NodeId;
-use migration::ownership::{Command, Reply};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use state::{Command, Reply};
 use tonic::Status;
 
 /// A request that only the leader can carry out.

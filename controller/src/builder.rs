@@ -2,7 +2,7 @@
 
 use baton_app::Application;
 use baton_app::service::Service;
-use baton_node::registry::Extensions;
+use baton_registry::Extensions;
 use baton_server::Factory;
 use std::sync::Arc;
 

@@ -3,9 +3,7 @@
 
 mod builder;
 pub mod cli;
-mod compat;
 pub mod decode;
 mod lab;
 
 pub use builder::Builder;
-pub use compat::*;

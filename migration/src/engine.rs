@@ -34,10 +34,8 @@ pub use crate::protocol::{Barrier, Side};
 pub use cost::{Cost, Hops};
 pub use event::{Action, Event, Outcome, PeerMessage, Proposal, Standing, SwitchEvent, Timer};
 
-use crate::ownership::{
-    AbortReason, Migration, MigrationId, NodeId, Protocol, Rule as Choice, Token,
-};
 use crate::protocol::{Fact, Step, Table};
+use crate::{AbortReason, Migration, MigrationId, NodeId, Protocol, Rule as Choice, Token};
 use candidates::Candidate;
 use openflow::Role;
 use serde::{Deserialize, Serialize};
@@ -266,12 +264,12 @@ impl Engine {
     }
 
     /// Returns whether `fact` is known.
-    pub(crate) fn knows(&self, fact: Fact) -> bool {
+    pub fn knows(&self, fact: Fact) -> bool {
         self.facts.has(fact as usize)
     }
 
     /// Returns whether this party has taken its last step, and waits for the log.
-    pub(crate) fn is_finishing(&self) -> bool {
+    pub fn is_finishing(&self) -> bool {
         self.proposed == Some(Proposal::Finish)
     }
 

@@ -11,13 +11,13 @@
 //! An owner with several candidates shadows from the first marker, and marks the place of each: once it has
 //! chosen, it processes what came before that candidate's marker, and goes on holding the rest.
 
-use balance::NodeId;
+use crate::NodeId;
 use std::collections::VecDeque;
 use std::ops::Range;
 
 /// Holds packet-ins back, in the switch's order, or lets them through.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
-pub struct Gate<P, L = List<P>> {
+pub struct Gate<P, L> {
     mode: Mode,
     held: L,
     /// How many of `held` came before the cut.
@@ -31,17 +31,16 @@ pub struct Gate<P, L = List<P>> {
 }
 
 /// What a gate keeps its entries in. A seat's gate has the buffer that its backlog and its copies have too.
-#[doc(hidden)]
 pub trait Line<P> {
+    /// Returns how many entries it has, and their bytes.
     fn size(&self) -> Limit;
+    /// Returns the entry at `place`, counted from the oldest.
     fn at(&self, place: usize) -> &P;
+    /// Appends `entry`, which takes `bytes` bytes of memory.
     fn add(&mut self, entry: P, bytes: usize);
+    /// Removes and returns the oldest entry.
     fn remove_oldest(&mut self) -> Option<P>;
 }
-
-/// Entries of any type with their sizes, and the sum of those.
-#[doc(hidden)]
-pub type List<P> = (VecDeque<(P, usize)>, usize);
 
 /// Counts the packet-ins that found no room. They are lost only if they turn out to be this node's.
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
@@ -117,7 +116,7 @@ pub enum Order {
 
 impl<P, L: Line<P>> Gate<P, L> {
     /// Returns a gate that discards everything.
-    pub(crate) fn on(held: L, limit: Limit) -> Self {
+    pub fn on(held: L, limit: Limit) -> Self {
         Self {
             mode: Mode::Discard,
             held,
@@ -201,31 +200,31 @@ impl<P, L: Line<P>> Gate<P, L> {
     }
 
     /// Holds `packet` back whatever the bounds, unless nothing is held back.
-    pub(crate) fn keep(&mut self, packet: P) {
+    pub fn keep(&mut self, packet: P) {
         if matches!(self.mode, Mode::Buffer | Mode::Shadow) {
             self.held.add(packet, 0);
         }
     }
 
     /// Returns the memory of what is held back.
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.held.size().bytes
     }
 
-    pub(crate) fn max_bytes(&self) -> usize {
+    pub fn max_bytes(&self) -> usize {
         self.limit.bytes
     }
 
-    pub(crate) fn set_max_bytes(&mut self, bytes: usize) {
+    pub fn set_max_bytes(&mut self, bytes: usize) {
         self.limit.bytes = bytes;
     }
 
-    pub(crate) fn add_overflows(&mut self, count: usize) {
+    pub fn add_overflows(&mut self, count: usize) {
         self.overflows.count += count;
     }
 
     /// Returns how many packet-ins `order` would let through, if there had been room for them.
-    pub(crate) fn lost_by(&self, order: Order) -> usize {
+    pub fn lost_by(&self, order: Order) -> usize {
         match order {
             Order::Release | Order::ReleaseAll => self.overflows.count,
             Order::Choose(candidate) => {
@@ -311,8 +310,29 @@ impl<P, L: Line<P>> Gate<P, L> {
 mod tests {
     use super::*;
 
-    fn gate_with(orders: &[Order]) -> Gate<u32> {
-        let mut gate = Gate::new(Limit { packets: 3, bytes: 1_000 });
+    /// Numbers, each with its bytes.
+    type List = VecDeque<(u32, usize)>;
+
+    impl Line<u32> for List {
+        fn size(&self) -> Limit {
+            Limit { packets: self.len(), bytes: self.iter().map(|(_, bytes)| bytes).sum() }
+        }
+
+        fn at(&self, place: usize) -> &u32 {
+            &self[place].0
+        }
+
+        fn add(&mut self, entry: u32, bytes: usize) {
+            self.push_back((entry, bytes));
+        }
+
+        fn remove_oldest(&mut self) -> Option<u32> {
+            self.pop_front().map(|(entry, _)| entry)
+        }
+    }
+
+    fn gate_with(orders: &[Order]) -> Gate<u32, List> {
+        let mut gate = Gate::on(List::new(), Limit { packets: 3, bytes: 1_000 });
         for &order in orders {
             assert!(gate.order(order).is_empty());
         }

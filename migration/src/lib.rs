@@ -1,15 +1,13 @@
-//! Hand-over of a switch from one controller to another: who owns what, how it changes hands, and what
-//! becomes of the packet-ins meanwhile.
+//! The hand-over of a switch from one controller to another.
 //!
 //! Everything here is pure: no sockets, no clock, no randomness, no logging. The same code runs behind
-//! real sockets, in a seeded simulator and under a model checker.
+//! real sockets, in a seeded simulator and under a model checker. It knows nothing of forwarding or applications.
 //!
-//! - [`ownership`] is the state that Raft replicates: nodes, switches, tokens, migrations.
-//! - [`protocol`] holds the hand-over protocols as tables; [`engine`] runs any of them for one party.
-//! - [`gate`] decides what becomes of a packet-in: processed, buffered, shadowed or discarded.
-//! - [`delivery`] lets a standby replay what a crashed owner has not answered.
-//! - [`seat`] is everything that one node decides at one switch, from those parts.
-//! - [`reconcile`] compares the role seen at the switch with the log, and repairs it.
+//! - [`protocol`] holds the hand-over protocols as tables; [`engine`] runs any of them for one party, also in a race.
+//! - [`gate`] decides what becomes of a packet-in meanwhile: processed, buffered, shadowed or discarded.
+//! - [`delivery`] has the markers and checkpoints that name a place among the packet-ins.
+//! - [`link`] numbers the messages between the parties.
+//! - A [`Migration`] is the record of one hand-over in the log, and its [`report`] says where the time went.
 
 /// Tells a test that its run has reached a rare case (`docs/testing.md`). A release build leaves
 /// out the mark and its condition.
@@ -21,21 +19,18 @@ macro_rules! mark {
     };
 }
 
-pub mod apps;
-
-mod compat;
 pub mod delivery;
-#[doc(hidden)]
-pub mod detector;
 pub mod engine;
 pub mod gate;
 mod id;
-#[doc(hidden)]
 pub mod link;
-pub mod ownership;
 pub mod protocol;
-pub mod reconcile;
+mod record;
 pub mod report;
-pub mod seat;
+mod token;
 
-pub use ownership::{MigrationId, NodeId, Token};
+pub use id::MigrationId;
+pub use names::NodeId;
+pub use protocol::{Protocol, UnknownName};
+pub use record::{AbortReason, Migration, MoveRequest, Rule, State};
+pub use token::Token;

@@ -32,9 +32,7 @@ mod name;
 mod precopy;
 mod variants;
 
-pub use crate::compat::protocol::*;
-pub(crate) use name::find;
-pub use name::{Protocol, UnknownName};
+pub use name::{Protocol, UnknownName, find};
 
 use crate::gate::Order;
 
@@ -61,17 +59,17 @@ impl Table {
     }
 
     /// Returns whether the source may hand over by a last checkpoint.
-    pub(crate) fn cuts_by_checkpoint(&self) -> bool {
+    pub fn cuts_by_checkpoint(&self) -> bool {
         self.source.iter().any(|rule| rule.steps.contains(&Step::TellLast))
     }
 
     /// Returns whether the source goes on answering after the commit. It must be `MASTER`, so that the claim of an heir stops it.
-    pub(crate) fn commits_before_cut(&self) -> bool {
+    pub fn commits_before_cut(&self) -> bool {
         self.source.iter().any(|rule| rule.steps.contains(&Step::Learn(Fact::Copying)))
     }
 
     /// Returns whether a source with so many candidates commits before any has answered. They cannot decline then.
-    pub(crate) fn commits_unasked(&self, candidates: usize) -> bool {
+    pub fn commits_unasked(&self, candidates: usize) -> bool {
         self.probe == Probe::None
             || candidates == 1
                 && self.source.iter().any(|rule| rule.steps.contains(&Step::ChooseSole))

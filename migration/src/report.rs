@@ -1,6 +1,6 @@
 //! What the parties of a migration measured.
 
-use balance::NodeId;
+use crate::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// Measurements of one finished migration.

@@ -6,7 +6,6 @@
 //! Each module imports only those before it: `stats`, `packet`, `discovery`, `hosts`, `policy`, `declared`, `pipeline`, `app`, `forwarding`.
 
 mod app;
-mod compat;
 pub mod declared;
 mod discovery;
 mod forwarding;
@@ -19,7 +18,6 @@ mod stats;
 mod tests;
 
 pub use app::{App, AppEvent, Choice, Context, Duplicate, Egress, Out, Route};
-pub use compat::*;
 pub use discovery::keyring::{Key, Keyring, Secret, Signer, Tag};
 pub use discovery::link::Link;
 pub use discovery::loops::{Loop, LoopCause};

@@ -118,7 +118,6 @@ impl Answer<'_> {
     }
 
     /// Returns the message that adds it to a bundle.
-    #[doc(hidden)]
     pub fn in_bundle(self, (bundle_id, flags): (u32, BundleFlags)) -> Message {
         Message::BundleAdd(BundleAdd {
             bundle_id,

@@ -77,7 +77,6 @@ impl Frames {
     }
 
     /// As [`Self::next_packet_in`], if it also `accepts` the packet.
-    #[doc(hidden)]
     #[inline(always)]
     pub fn next_packet_if<'a>(
         &mut self,
@@ -95,7 +94,6 @@ impl Frames {
     }
 
     /// Returns the packets of the next such packet-ins without taking them, each after the bytes up to its end.
-    #[doc(hidden)]
     #[inline]
     pub fn packets(&self, version: Version) -> impl Iterator<Item = (usize, &[u8])> {
         let (rest, mut end) = (&self.bytes[self.at..], 0);
@@ -107,7 +105,6 @@ impl Frames {
     }
 
     /// Takes the messages up to one of those ends, without decoding them.
-    #[doc(hidden)]
     pub fn take_bytes(&mut self, end: usize) -> &[u8] {
         self.at += end;
         &self.bytes[self.at - end..self.at]

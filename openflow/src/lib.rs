@@ -54,7 +54,6 @@ mod multipart;
 pub mod nicira;
 pub mod ofctl;
 mod optical;
-#[doc(hidden)]
 pub mod outbox;
 mod overlong;
 mod oxm;

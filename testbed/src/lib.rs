@@ -2,9 +2,6 @@
 //! The simulator and the model checker need no sockets or clocks, and are in `worlds`.
 
 pub mod bench;
-mod compat;
 pub mod faults;
 pub mod harness;
 pub mod verbs;
-
-pub use compat::*;

@@ -4,8 +4,9 @@
 
 #![allow(clippy::unwrap_used)]
 
+use migration::Protocol;
 use migration::delivery::Delivery;
-use migration::ownership::{Level, Protocol};
+use state::Level;
 use testbed::verbs::sim::{Options, Outcome, campaign};
 use worlds::sim::{self, Fault, Scenario};
 

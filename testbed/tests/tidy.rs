@@ -4,7 +4,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use migration::ownership::Protocol;
+use migration::Protocol;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs;
@@ -14,16 +14,16 @@ use std::sync::LazyLock;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
-const DEPENDENCIES: [(&str, &str); 29] = [
+const DEPENDENCIES: &[(&str, &str)] = &[
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
     ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
-    ("platform", "rustix tokio uzers"),
-    ("names", "serde"),
-    ("ovsdb", "openflow names serde_json thiserror"),
-    ("vswitch", "openflow bytes"),
+    ("controller/platform", "rustix tokio uzers"),
+    ("consensus/names", "serde"),
+    ("openflow/ovsdb", "openflow names serde_json thiserror"),
+    ("openflow/vswitch", "openflow bytes"),
     // The hashes are pure: they have no seed, or the caller supplies it.
-    ("tables", "openflow bytes serde siphasher"),
+    ("network/tables", "openflow bytes serde siphasher"),
     ("network", "openflow tables bytes foldhash ipnet postcard serde siphasher thiserror"),
     ("apps/interface", "openflow tables network bytes serde serde_json serde_path_to_error thiserror"),
     // Services use only the public interface.
@@ -33,75 +33,87 @@ const DEPENDENCIES: [(&str, &str); 29] = [
     ("apps/multicast", "baton-app serde"),
     ("apps/schedules", "baton-app plotters serde serde_json"),
     ("apps/examples", "baton-app controller"),
-    ("balance", "openflow names good_lp microlp serde thiserror"),
-    // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
+    ("migration/balance", "openflow names good_lp microlp serde thiserror"),
     // With `cov-mark`, a simulation proves that it has reached a rare case. A release build never calls it.
-    ("migration", "openflow names tables network balance baton-app bytes cov-mark postcard serde sha2 thiserror"),
-    ("guest", "openflow network migration bytes cov-mark siphasher thiserror"),
-    ("consensus", "migration platform crc32c openraft postcard prost rustix serde sled thiserror
-        tokio tokio-stream tonic tonic-prost tracing"),
+    ("migration", "openflow names bytes cov-mark serde thiserror"),
+    // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
+    ("consensus/state", "openflow network baton-app balance names migration postcard serde sha2 thiserror"),
+    ("controller/seat", "openflow tables network baton-app migration state bytes cov-mark postcard serde sha2 thiserror"),
+    ("controller/guest", "openflow network migration state seat bytes cov-mark siphasher thiserror"),
+    ("consensus", "migration platform state crc32c openraft postcard prost rustix serde sled thiserror tokio tokio-stream tonic
+        tonic-prost tracing"),
     // `tempfile` is optional, for the fixtures of tests. `clap` names the authorities.
     ("controller/pki", "openflow names aws-lc-rs clap platform rcgen rustix rustls serde
         thiserror time tokio-rustls tokio-stream tokio tracing x509-parser tempfile"),
     ("controller/proto", "platform baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
         tokio-rustls tokio tonic-prost tonic"),
+    ("controller/config", "openflow tables network ovsdb migration guest consensus platform baton-app baton-pki state parking_lot
+        serde strsim thiserror toml tracing-subscriber"),
     // `mediatype` reads `Accept`. The locks of `parking_lot` have no poisoning, and `prometheus-client` builds it anyway.
-    ("controller/common", "openflow tables network ovsdb migration guest balance consensus platform baton-app baton-pki
-        baton-proto axum bytes getrandom mediatype parking_lot procfs-core prometheus-client prost rustls serde serde_json strsim
-        thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-subscriber tracing"),
-    ("controller/sessions", "openflow network migration guest consensus platform baton-app baton-common baton-pki
-        baton-proto aws-lc-rs bytes getrandom parking_lot thiserror tokio-rustls tokio tonic tracing"),
+    ("controller/metrics", "openflow network migration guest balance consensus baton-pki baton-proto state baton-config mediatype
+        parking_lot procfs-core prometheus-client thiserror tokio"),
+    ("controller/log", "openflow migration consensus baton-pki state seat baton-config baton-metrics getrandom parking_lot serde
+        serde_json tokio tracing"),
+    ("controller/transport", "migration consensus platform baton-pki baton-proto baton-config baton-metrics baton-log axum
+        parking_lot prost thiserror tokio-rustls tokio-stream tokio tonic tracing"),
+    ("controller/registry", "openflow network migration guest balance consensus platform baton-app baton-proto state seat
+        baton-config baton-metrics bytes parking_lot prost serde_json tokio tonic tracing"),
+    ("controller/sessions", "openflow network migration guest consensus platform baton-app baton-pki baton-proto state seat
+        baton-config baton-metrics baton-log baton-transport baton-registry aws-lc-rs bytes getrandom parking_lot thiserror
+        tokio-rustls tokio tonic tracing"),
     // With `tracing-appender`, no heartbeat waits for a slow reader of the log.
-    ("controller/node", "openflow tables network ovsdb migration balance consensus platform baton-app baton-common
-        baton-pki baton-proto baton-sessions cov-mark getrandom parking_lot percent-encoding prost serde_json thiserror tokio-stream tokio toml
-        tonic tracing-appender tracing-subscriber tracing"),
+    ("controller/node", "openflow tables network ovsdb migration balance consensus platform baton-app baton-pki baton-proto
+        baton-sessions state seat baton-config baton-metrics baton-log baton-transport baton-registry cov-mark getrandom
+        parking_lot percent-encoding prost serde_json thiserror tokio-stream tokio toml tonic tracing-appender tracing-subscriber
+        tracing"),
     // `postcard` measures log commands. `rustix` gives the host name.
-    ("controller/server", "openflow tables network migration balance consensus platform baton-app baton-pki baton-proto
-        baton-node axum base64 bytes form_urlencoded getrandom hyper hyper-util ipnet postcard prost rustix
-        rustls serde serde_json serde_norway serde-saphyr strsim thiserror tokio-stream tokio tonic-health
-        serde_path_to_error tonic-reflection tonic tracing tracing-appender"),
+    ("controller/server", "openflow tables network migration balance consensus baton-app baton-pki platform baton-proto baton-node
+        state seat baton-config baton-metrics baton-log baton-transport baton-registry axum base64 bytes form_urlencoded getrandom
+        hyper hyper-util postcard prost rustix rustls serde serde_json ipnet serde_path_to_error serde_norway serde-saphyr strsim
+        thiserror tokio-stream tokio tonic-health tonic-reflection tonic tracing-appender tracing"),
     // `baton-node` checks the nodes' settings. `futures-util` waits for thousands of switches at once.
     // `balance` plans in virtual time too. `distrs` has Student's t.
     // `consensus` has the timing from which virtual time derives its failovers.
     // `time` reads the dates of traces.
-("controller/lab", "openflow balance consensus migration platform vswitch baton-node baton-pki baton-proto bytes
-        clap csv distrs futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
+    ("controller/lab", "openflow balance consensus migration platform vswitch baton-node baton-pki baton-proto state seat
+        baton-config bytes clap csv distrs futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
         serde_norway tempfile thiserror time tokio tokio-rustls toml tonic"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
-    ("controller", "openflow ovsdb network migration balance consensus vswitch baton-app baton-pki baton-proto
-        baton-addresses baton-chains baton-moves baton-multicast baton-schedules
-        baton-node baton-server baton-lab axum bytes clap clap_complete clap_mangen comfy-table platform prost
-        getrandom rustix rustls serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic
-        tracing"),
-    ("testbed/worlds", "openflow network migration baton-app guest vswitch bytes clap serde stateright"),
-    ("testbed", "openflow migration consensus baton-lab baton-proto platform worlds vswitch bytes clap
-        futures-util hdrhistogram rustix rustls serde serde_json tempfile thiserror tokio
-        tokio-rustls tonic"),
+    ("controller", "openflow network ovsdb migration balance consensus vswitch baton-lab baton-app baton-addresses baton-chains
+        baton-moves baton-multicast baton-schedules baton-pki baton-proto baton-node baton-server platform state baton-config
+        baton-metrics baton-log baton-registry axum bytes clap clap_complete clap_mangen comfy-table prost getrandom rustix rustls
+        serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic tracing"),
+    ("testbed/worlds", "openflow network migration baton-app guest vswitch state seat bytes clap serde stateright"),
+    ("testbed", "openflow migration consensus baton-lab baton-proto platform worlds vswitch state bytes clap futures-util
+        hdrhistogram rustix rustls serde serde_json tempfile thiserror tokio tokio-rustls tonic"),
     // `turmoil-net` is turmoil's TCP without its scheduler, which can neither freeze a host nor let its clock drift.
     // `libc` has the types of the two functions that the simulator replaces.
-    ("testbed/simulator", "openflow migration consensus platform vswitch baton-app baton-lab baton-node baton-pki baton-proto baton-server
-        testbed bytes clap cov-mark libc parking_lot serde serde_json tempfile tokio tonic tracing tracing-subscriber turmoil-net"),
+    ("testbed/simulator", "baton-app baton-lab baton-node baton-pki baton-proto baton-server consensus migration openflow platform
+        testbed vswitch state baton-config baton-metrics baton-log baton-registry bytes clap cov-mark libc parking_lot serde
+        serde_json tempfile tokio tonic tracing tracing-subscriber turmoil-net"),
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 35] = [
+const PURE: &[&str] = &[
     "apps/addresses/src",
     "apps/chains/src",
     "apps/moves/src",
     "apps/multicast/src",
     "apps/schedules/src",
     "apps/interface/src",
-    "guest/src",
-    "balance/src",
-    "names/src",
+    "controller/guest/src",
+    "migration/balance/src",
+    "consensus/names/src",
     "consensus/src/votes.rs",
     "controller/node/src/cluster/named/founding.rs",
-    "ovsdb/src",
+    "openflow/ovsdb/src",
     "openflow/src",
-    "vswitch/src",
-    "tables/src",
+    "openflow/vswitch/src",
+    "network/tables/src",
     "network/src",
     "migration/src",
+    "consensus/state/src",
+    "controller/seat/src",
     "testbed/worlds/src",
     "controller/lab/src/harness/oracle.rs",
     "controller/lab/src/harness/proxy/distribution.rs",
@@ -123,7 +135,7 @@ const PURE: [&str; 35] = [
 ];
 
 /// A test that writes `docs/layout.md` from private data.
-const WRITES_A_PAGE: &str = "tables/src/tests/layout.rs";
+const WRITES_A_PAGE: &str = "network/tables/src/tests/layout.rs";
 
 /// What pure code may not name: the outside world, and chance.
 const IMPURE: [&str; 16] = [
@@ -183,17 +195,17 @@ fn crates_import_only_what_the_design_allows() {
 /// A program that only calls the API must not have to build the state machine and the forwarding.
 #[test]
 fn the_client_imports_neither_migration_nor_network() {
-    let lock: toml::Table = read(&root().join("Cargo.lock")).parse().unwrap();
-    let (mut used, mut open) = (BTreeSet::new(), vec!["baton-proto", "baton-pki"]);
-    while let Some(name) = open.pop() {
-        let packages = lock["package"].as_array().unwrap().iter();
-        let versions = packages.filter(|package| package["name"].as_str() == Some(name));
-        let imports = versions.filter_map(|package| package.get("dependencies")?.as_array());
-        let names = imports.flatten().filter_map(|import| import.as_str()?.split(' ').next());
-        open.extend(names.filter(|name| used.insert(*name)));
-    }
+    let used = built_for(&["baton-proto", "baton-pki"]);
     assert!(used.contains("names"), "{used:?}");
     assert!(!used.contains("migration") && !used.contains("network"), "{used:?}");
+}
+
+/// A reader who comes for the protocols needs neither forwarding nor applications.
+#[test]
+fn the_protocols_build_nothing_of_the_network() {
+    let used = built_for(&["migration"]);
+    assert!(used.contains("openflow"), "{used:?}");
+    assert!(["network", "tables", "baton-app"].iter().all(|it| !used.contains(*it)), "{used:?}");
 }
 
 /// This covers the folders and files directly under each crate's `src`.
@@ -202,9 +214,9 @@ fn modules_import_each_other_in_one_direction() {
     // OpenFlow messages contain each other, for example in bundles. `names`, examples and services are a few files each.
     let has_layers = |name: &str| {
         name == "apps/interface"
-            || (!["openflow", "names"].contains(&name) && !name.starts_with("apps/"))
+            || (!["openflow", "consensus/names"].contains(&name) && !name.starts_with("apps/"))
     };
-    for (name, _) in DEPENDENCIES.into_iter().filter(|(name, _)| has_layers(name)) {
+    for (name, _) in DEPENDENCIES.iter().filter(|(name, _)| has_layers(name)) {
         let home = Path::new(name).join("src");
         let lib = read(&root().join(&home).join("lib.rs"));
         let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
@@ -212,7 +224,7 @@ fn modules_import_each_other_in_one_direction() {
             let Ok(within) = path.strip_prefix(&home) else { continue };
             let module = within.iter().next().unwrap().to_string_lossy().replace(".rs", "");
             let is_test = within.iter().any(|part| part == "tests" || part == "tests.rs");
-            if !is_test && !["lib", "main", "compat"].contains(&module.as_str()) {
+            if !is_test && !["lib", "main"].contains(&module.as_str()) {
                 let depth = within.iter().filter(|part| *part != "mod.rs").count();
                 let text = text.replace(&"super::".repeat(depth), "crate::");
                 imports.entry(module).or_default().extend(modules_in(&text, &lib));
@@ -221,23 +233,6 @@ fn modules_import_each_other_in_one_direction() {
         assert!(imports.len() > 1, "{name} has no modules: {imports:?}");
         assert_eq!(circle(&imports), None, "{name}: {imports:?}");
     }
-}
-
-/// The default target is the module's path, which the operator's `log.level` does not select.
-#[test]
-fn every_log_line_of_the_controller_names_its_target() {
-    let is_library =
-        |path: &Path| path.starts_with("controller") && !path.starts_with("controller/src");
-    let mut calls = 0;
-    for (path, text) in sources().filter(|(path, _)| is_library(path)) {
-        for start in ["trace!(", "debug!(", "info!(", "warn!(", "error!(", "span!("] {
-            for call in shipped(&text).split(start).skip(1) {
-                assert!(call.trim_start().starts_with("target:"), "{}: {start}", path.display());
-                calls += 1;
-            }
-        }
-    }
-    assert!(calls > 50, "only {calls} log lines were found");
 }
 
 /// With two providers of cryptography in one program, rustls panics at the first use of a default; and the one that
@@ -311,14 +306,20 @@ fn nothing_branches_on_the_name_of_a_protocol() {
             &path,
             &[
                 "migration/src",
-                "controller/common",
+                "consensus/state",
+                "controller/seat",
+                "controller/config",
+                "controller/metrics",
+                "controller/log",
+                "controller/transport",
+                "controller/registry",
                 "controller/sessions",
                 "controller/node",
                 "controller/server",
             ],
         );
         if is_node && !is_test && !within(&path, &["migration/src/protocol"]) {
-            let runs_tables = within(&path, &["migration/src/engine", "migration/src/seat"]);
+            let runs_tables = within(&path, &["migration/src/engine", "controller/seat/src/seat"]);
             assert_eq!(
                 protocol_branches(&text, runs_tables),
                 [0; 0],
@@ -336,7 +337,7 @@ fn nothing_branches_on_the_name_of_a_protocol() {
 fn no_part_of_the_seat_names_the_seat() {
     let mut files = 0;
     for (path, text) in sources() {
-        let Ok(within) = path.strip_prefix("migration/src/seat") else { continue };
+        let Ok(within) = path.strip_prefix("controller/seat/src/seat") else { continue };
         if !ROUTERS.iter().any(|router| within.starts_with(router)) {
             assert_eq!(named(&text, &["Seat<"]), [""; 0], "{}", path.display());
             files += 1;
@@ -411,13 +412,12 @@ fn who_sets_controllers_sets_the_fail_mode() {
 fn every_library_file_says_what_it_is_for() {
     let homes = [
         "openflow/src",
-        "tables/src",
+        "network/tables/src",
         "network/src",
         "migration/src",
-        "guest/src",
         "consensus/src",
+        "consensus/state/src",
         "controller",
-        "platform/src",
         "testbed/src",
     ];
     let library = |path: &Path| {
@@ -488,6 +488,20 @@ fn protocol_branches(text: &str, runs_tables: bool) -> Vec<usize> {
         (compares && names.iter().any(|name| line.contains(name))) || (runs_tables && asks)
     };
     code(shipped(text)).filter(|(_, line)| branches(line)).map(|(number, _)| number).collect()
+}
+
+/// Returns all that `packages` depend on, directly or not.
+fn built_for(packages: &[&str]) -> BTreeSet<String> {
+    let lock: toml::Table = read(&root().join("Cargo.lock")).parse().unwrap();
+    let (mut used, mut open) = (BTreeSet::new(), packages.to_vec());
+    while let Some(name) = open.pop() {
+        let packages = lock["package"].as_array().unwrap().iter();
+        let versions = packages.filter(|package| package["name"].as_str() == Some(name));
+        let imports = versions.filter_map(|package| package.get("dependencies")?.as_array());
+        let names = imports.flatten().filter_map(|import| import.as_str()?.split(' ').next());
+        open.extend(names.filter(|name| used.insert((*name).to_owned())));
+    }
+    used
 }
 
 /// Returns a file without its inline tests.

@@ -81,7 +81,6 @@ impl Question {
     }
 
     /// Returns the answer to [`Self::Switches`].
-    #[doc(hidden)]
     pub fn switches(all: impl Iterator<Item = (Dpid, Option<u64>, Vec<u64>)>) -> String {
         Value::from_iter(
             all.map(

@@ -42,7 +42,6 @@ impl State {
     }
 
     /// Returns the changes that set all keys after `key`, in order.
-    #[doc(hidden)]
     pub fn after(&self, key: &str) -> impl Iterator<Item = Change> {
         let later = self.items.range::<str, _>((Bound::Excluded(key), Bound::Unbounded));
         later.map(|(key, value)| Change { key: key.clone(), value: Some(Arc::clone(value)) })

@@ -13,9 +13,9 @@
 
 use super::record::{self, Flaw};
 use crate::digest::crc64;
-use migration::ownership::{Level, Ownership};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use state::{Level, Ownership};
 use std::io::Read;
 
 /// A state, and where it comes from.
@@ -151,8 +151,8 @@ pub(super) mod tests {
     use super::*;
     use crate::store::tests::assert_damage_is_refused;
     use migration::NodeId;
-    use migration::ownership::{Addresses, AlarmChange, AlarmKind, Command, Op, Subject};
     use openflow::{Dpid, GenerationId};
+    use state::{Addresses, AlarmChange, AlarmKind, Command, Op, Subject};
 
     /// An archive with three nodes, and a switch that one of them owns.
     pub(in crate::store) fn archive() -> Archive {

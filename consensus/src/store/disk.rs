@@ -338,8 +338,8 @@ pub(super) const FILE: &str = "db";
 mod tests {
     use super::*;
     use crate::types::{LeaderId, Proposal};
-    use migration::ownership::{Command, Level, LinkChange, Op as Asked};
     use openraft::EntryPayload;
+    use state::{Command, Level, LinkChange, Op as Asked};
 
     fn open(dir: &Path) -> Result<(Disk, LogData), StoreError> {
         Disk::open(dir, DataLevel::open(dir)?)

@@ -10,7 +10,7 @@
 //! level there is no file, as release 0.1 knows of none.
 
 use super::{StoreError, file};
-use migration::ownership::Level;
+use state::Level;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The file in which a restore leaves its lineage. It is one [`record`].
 
 use super::{Damage, StoreError, file, record};
-use migration::ownership::{Level, Lineage};
+use state::{Level, Lineage};
 use std::io;
 use std::path::Path;
 

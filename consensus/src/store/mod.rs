@@ -55,7 +55,7 @@ pub(crate) use writer::WriterThread;
 
 use crate::metrics::Metrics;
 use crate::tasks::Tasks;
-use migration::ownership::Level;
+use state::Level;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -10,9 +10,9 @@
 //! holds its term and index; [`check_sequence`] makes sure that they follow on from each other.
 
 use crate::types::{Entry, LogId};
-use migration::ownership::Level;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use state::Level;
 use std::fmt;
 use std::path::PathBuf;
 

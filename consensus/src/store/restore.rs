@@ -135,8 +135,8 @@ mod tests {
     use super::*;
     use crate::store::Store;
     use crate::store::archive::tests::archive;
-    use migration::ownership::{Command, RESTORE_JUMP};
     use openflow::Dpid;
+    use state::{Command, RESTORE_JUMP};
     use std::sync::Arc;
 
     fn config(dir: &Path, node: u64) -> Config {
@@ -193,7 +193,7 @@ mod tests {
         let refused = restore(&config(&dir.path().join("new"), 9), archive(), "").unwrap_err();
         assert!(matches!(refused, RestoreError::NotMember(NodeId(9))), "{refused}");
         let mut shrunk = archive();
-        let op = migration::ownership::Op::Retire { node: NodeId(4), reason: String::new() };
+        let op = state::Op::Retire { node: NodeId(4), reason: String::new() };
         shrunk.state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
         let mut config = config(&dir.path().join("new"), 1);
         config.members.insert(NodeId(4), "127.0.0.1:4".to_owned());

@@ -7,8 +7,8 @@
 use super::record::{self, Damage, Flaw};
 use super::{Space, StoreError, file};
 use crate::types::{LogId, Snapshot, SnapshotMeta};
-use migration::ownership::{Level, Ownership};
 use serde::{Deserialize, Serialize};
+use state::{Level, Ownership};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -3,7 +3,7 @@
 use crate::harness::{Cluster, LinkFault, has, numbered, until, wait};
 use consensus::{Archive, Failed, diverged_in};
 use migration::NodeId;
-use migration::ownership::{Command, Level, Op, Origin};
+use state::{Command, Level, Op, Origin};
 use std::time::Duration;
 use std::{fs, process};
 

@@ -2,7 +2,7 @@
 
 use consensus::{Config, Consensus, Dial, Lease, Observer, PeerService, Timing};
 use migration::NodeId;
-use migration::ownership::{Addresses, Command, Op};
+use state::{Addresses, Command, Op};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

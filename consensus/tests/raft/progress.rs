@@ -2,7 +2,7 @@
 
 use crate::harness::{Cluster, LinkFault, has, numbered, until};
 use migration::NodeId;
-use migration::ownership::Command;
+use state::Command;
 use std::path::Path;
 
 fn large(n: u64) -> Command {

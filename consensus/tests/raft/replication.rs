@@ -3,7 +3,7 @@
 use crate::harness::{Cluster, has, numbered, until, wait};
 use consensus::{Admitted, Consensus, Newcomer, ProposeError, Revision, StartError, StateChange};
 use migration::NodeId;
-use migration::ownership::{Command, Done, LinkChange, Op};
+use state::{Command, Done, LinkChange, Op};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -141,14 +141,12 @@ async fn an_observer_sees_each_change_once_in_order() {
     cluster.stop(1).await;
     let seen = Arc::new(Mutex::new(Vec::new()));
     let log = seen.clone();
-    let observer = Box::new(
-        move |state: &migration::ownership::Ownership, change: StateChange, at: Revision| {
-            assert!(matches!(change, StateChange::Applied(_)));
-            let mut log = log.lock().unwrap();
-            assert!(log.last().is_none_or(|(_, index)| *index < at.index));
-            log.push((state.nodes().len(), at.index));
-        },
-    );
+    let observer = Box::new(move |state: &state::Ownership, change: StateChange, at: Revision| {
+        assert!(matches!(change, StateChange::Applied(_)));
+        let mut log = log.lock().unwrap();
+        assert!(log.last().is_none_or(|(_, index)| *index < at.index));
+        log.push((state.nodes().len(), at.index));
+    });
     cluster.run_observed(1, observer).await;
     for n in 0..20 {
         cluster.node(1).propose(numbered(100 + n)).await.unwrap();

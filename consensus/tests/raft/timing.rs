@@ -2,7 +2,7 @@
 
 use super::harness::{Cluster, numbered, until, wait};
 use migration::NodeId;
-use migration::ownership::{Command, LeaseTiming, Level, Op};
+use state::{Command, LeaseTiming, Level, Op};
 use std::time::Duration;
 
 /// The follower is cut off with a long lease. Its leader resigns, and the next one shortens the timing.

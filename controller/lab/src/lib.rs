@@ -4,13 +4,11 @@
 //!   topology ──> experiment ──> runner ──> harness: nodes, switches, proxies, oracle ──> stats, spreadsheet, figure
 //! ```
 
-mod compat;
 pub mod demo;
 pub mod experiment;
 pub mod figure;
 pub mod harness;
 pub mod preparation;
-#[doc(hidden)]
 pub mod runner;
 pub mod scaler;
 pub mod spreadsheet;

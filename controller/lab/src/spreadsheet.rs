@@ -49,7 +49,6 @@ impl Table {
     }
 
     /// Returns the same table with the column `name` at its end.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_last(mut self, name: &str) -> Self {
         let width = self.columns.len();

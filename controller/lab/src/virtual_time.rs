@@ -6,9 +6,9 @@ use crate::topology;
 use migration::engine::{
     Action, Barrier, Engine, Event, PeerMessage, Proposal, Side, Standing, SwitchEvent, Terms,
 };
-use migration::ownership::{NodeId, Protocol, Rule, Token};
+use migration::gate::Order;
 use migration::report::{Mark, Message, Report, What};
-use migration::{MigrationId, gate::Order};
+use migration::{MigrationId, NodeId, Protocol, Rule, Token};
 use openflow::Role;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -392,8 +392,8 @@ impl World {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::ownership::{Migration, MoveRequest};
     use migration::protocol::Probe;
+    use migration::{Migration, MoveRequest};
 
     struct Even;
 

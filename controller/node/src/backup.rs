@@ -1,13 +1,12 @@
 //! Snapshot files: the task that saves them periodically, and which of them it deletes.
 
-use crate::alarms::Alarms;
-use crate::clock::{moment, unix_ms};
-use crate::config::Backup;
-use crate::log_target;
+use baton_config::Backup;
+use baton_log::alarms::Alarms;
+use baton_metrics::clock::{moment, unix_ms};
 use consensus::{Archive, Consensus, Origin};
 use migration::NodeId;
-use migration::ownership::{AlarmKind, Subject};
 use platform::spawn_blocking;
+use state::{AlarmKind, Subject};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -40,7 +39,7 @@ pub(crate) fn keep_former(node: NodeId, backup: &Backup) {
         let kept = file.with_extension(format!("former{SUFFIX}"));
         // A file that cannot be renamed cannot be deleted either.
         if fs::rename(&file, &kept).is_ok() {
-            tracing::info!(target: log_target::BACKUP, file = %kept.display(), "keeping a snapshot from before this node's data");
+            tracing::info!(file = %kept.display(), "keeping a snapshot from before this node's data");
         }
     }
 }
@@ -58,7 +57,7 @@ pub(crate) async fn run(node: NodeId, backup: Backup, consensus: Consensus, alar
         let saved = spawn_blocking(move || saving.save(&archive)).await;
         match saved.unwrap_or_else(|panic| Err(io::Error::other(panic))) {
             Ok(file) => {
-                tracing::info!(target: log_target::BACKUP, file = %file.display(), "saved a snapshot");
+                tracing::info!(file = %file.display(), "saved a snapshot");
                 alarms.clear(&Subject::Node(node), AlarmKind::BackupFails);
                 pause = folder.backup.interval;
             }
@@ -165,7 +164,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::ownership::{Command, Level, Naming, Op, Ownership};
+    use state::{Command, Level, Naming, Op, Ownership};
 
     #[test]
     fn only_the_files_of_the_own_cluster_are_rotated() {

@@ -15,8 +15,7 @@
 //!
 //! For hysteresis, a node needs twice as much space to start as to keep running.
 
-use crate::clock::next_round;
-use crate::log_target;
+use baton_metrics::clock::next_round;
 use consensus::{RESERVE_BYTES, free_bytes};
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -52,7 +51,6 @@ impl Shortage {
     /// Logs what the operator must do.
     pub(crate) fn log(&self) {
         tracing::error!(
-            target: log_target::DISK,
             dir = %self.dir.display(), free_bytes = self.free, needed_bytes = self.needed,
             "the disk is full: this node acknowledges nothing and leaves its switches to others until there is \
              room; free space there, nothing else is needed"
@@ -74,7 +72,7 @@ pub(crate) async fn has_space(dir: &Path) {
         rounds.tick().await;
         let now = Shortage::under(dir);
         if now.is_over() {
-            tracing::info!(target: log_target::DISK, dir = %dir.display(), free_bytes = now.free, "there is room again: starting");
+            tracing::info!(dir = %dir.display(), free_bytes = now.free, "there is room again: starting");
             return;
         }
     }

@@ -24,12 +24,3 @@ mod ovsdb;
 mod private_file;
 pub mod tasks;
 pub mod visible;
-
-#[doc(hidden)]
-pub use baton_common::memory;
-pub use baton_common::{alarms, audit, config, health, metrics, registry, transport};
-use baton_common::{clock, log_target};
-
-/// The released path of the sessions, which have no public items.
-#[doc(hidden)]
-pub mod session {}

@@ -1,9 +1,7 @@
 //! Baton's certificates: [`certificate`] parses them, [`issuer`] issues and revokes them, and [`tls`] verifies them on each port.
 
 pub mod certificate;
-mod compat;
 pub mod issuer;
-mod log_target;
 pub mod port;
 pub mod tls;
 pub mod utc;

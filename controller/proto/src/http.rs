@@ -37,7 +37,6 @@ pub async fn send(
 }
 
 /// Passes a call on to the guest at `address`, as [`send`] would.
-#[doc(hidden)]
 pub async fn call_guest(
     address: &str,
     call: GuestCall,
@@ -57,7 +56,6 @@ pub async fn call_guest(
 }
 
 /// Passes the handshake of a WebSocket on to a guest; also returns the connection if the guest agrees.
-#[doc(hidden)]
 pub async fn open_web_socket(
     address: SocketAddr,
     call: GuestCall,
@@ -72,14 +70,12 @@ pub async fn open_web_socket(
 }
 
 /// Returns the headers by which each hop asks for a WebSocket, or agrees to one.
-#[doc(hidden)]
 pub fn web_socket() -> [(HeaderName, HeaderValue); 2] {
     [(CONNECTION, "Upgrade"), (UPGRADE, "websocket")]
         .map(|(name, value)| (name, HeaderValue::from_static(value)))
 }
 
 /// Carries bytes between an upgraded connection and the messages of another node, until either side ends.
-#[doc(hidden)]
 pub async fn carry<I, O>(
     socket: OnUpgrade,
     mut incoming: Streaming<I>,
@@ -118,7 +114,6 @@ fn answer_of(response: Response<Vec<u8>>) -> GuestResponse {
 }
 
 /// Returns the headers that a proxy passes on (RFC 9110 §7.6.1).
-#[doc(hidden)]
 pub fn passed_on(headers: &HeaderMap) -> Vec<HttpHeader> {
     const OF_ONE_HOP: &str = "connection, content-length, expect, keep-alive, proxy-authenticate, proxy-authorization, \
                               proxy-connection, te, trailer, transfer-encoding, upgrade";

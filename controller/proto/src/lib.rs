@@ -19,7 +19,6 @@ pub const APPLY_FAILURE: &str = "baton-failure";
 /// Bytes of a request that lists no objects. Releases before 0.3 accept no larger request of any kind.
 pub const MAX_REQUEST: usize = 64 << 10;
 /// The metadata in which a reply about moves names the node whose guest decides for all switches.
-#[doc(hidden)]
 pub const DECIDER: &str = "baton-decider";
 /// Bytes of a request that lists objects: about 50,000 flows.
 pub const MAX_BULK_REQUEST: usize = 8 << 20;

@@ -1,17 +1,16 @@
 //! Converts between log records and the messages of `admin.proto`.
 
-use baton_node::config::bridge;
+use baton_config::bridge;
 use baton_proto::admin as proto;
-use migration::NodeId;
-use migration::ownership::{
-    AbortReason, Alarm, AuditEntry, AuditRecord, Cause, Change, Details, Drain, DrainEnd,
-    Migration, MigrationId, NoSeal, Node, Note, Object, ObjectKind, Occasion, Origin, Ownership,
-    Place, State, Switch, Trail, Verdict,
-};
 use migration::report::{Mark, Message, What};
-use migration::seat::Guarantee;
+use migration::{AbortReason, Migration, MigrationId, NodeId, State};
 use network::Link;
 use openflow::Dpid;
+use seat::Guarantee;
+use state::{
+    Alarm, AuditEntry, AuditRecord, Cause, Change, Details, Drain, DrainEnd, NoSeal, Node, Note,
+    Object, ObjectKind, Occasion, Origin, Ownership, Place, Switch, Trail, Verdict,
+};
 
 /// Whether a migration record includes its timeline. Lists leave it out.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -1,7 +1,7 @@
 //! Takes REST calls for the deciding guest, and passes them to its node.
 
 use crate::rest::is_same_origin;
-use crate::{Node, http, log_target};
+use crate::{Node, http};
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{FromRequest, Request, State};
@@ -9,9 +9,9 @@ use axum::http::header::{MAX_FORWARDS, UPGRADE, VIA};
 use axum::http::{HeaderValue, Method, StatusCode, Version};
 use axum::response::{IntoResponse, Response};
 use baton_node::cluster::query::{Peer, connect, peer_of};
-use baton_node::transport::listener::Bounds;
 use baton_proto::http::{carry, passed_on, web_socket};
 use baton_proto::peer::{GuestCall, GuestResponse};
+use baton_transport::listener::Bounds;
 use hyper::upgrade::{self, OnUpgrade};
 use platform::net::TcpListener;
 use std::io;
@@ -49,7 +49,7 @@ pub(crate) async fn serve(address: SocketAddr, node: Node) -> io::Result<()> {
             }
         }
         if !std::mem::replace(&mut has_told, true) {
-            tracing::info!(target: log_target::GUEST_REST, %address, "guest.rest_listen is in use; this node takes it when it is free");
+            tracing::info!(%address, "guest.rest_listen is in use; this node takes it when it is free");
         }
         sleep(RETRY_AFTER).await;
     };

@@ -19,19 +19,19 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use baton_node::config::Port;
+use baton_config::Port;
+use baton_metrics::health::Health;
+use baton_metrics::{Format, Metrics};
 use baton_node::disk::Shortage;
-use baton_node::health::Health;
-use baton_node::metrics::{Format, Metrics};
-use baton_node::registry::own_loads;
 use baton_node::tasks::expiry;
-use baton_node::transport::listener::{Bounds, Connection, Eviction, Listener, Refused};
+use baton_registry::own_loads;
+use baton_transport::listener::{Bounds, Connection, Eviction, Listener, Refused};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use migration::ownership::Ownership;
 use platform::net::{TcpListener, TcpStream};
 use serde_json::json;
+use state::Ownership;
 use std::io;
 use std::path::PathBuf;
 use std::pin::pin;
@@ -246,7 +246,7 @@ pub(crate) fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<St
     if !health.lease_valid {
         reasons.push("the lease has lapsed: no contact with a majority".to_owned());
     }
-    if !state.nodes().get(&node.id).is_some_and(migration::ownership::Node::is_up) {
+    if !state.nodes().get(&node.id).is_some_and(state::Node::is_up) {
         reasons.push("the node is not registered".to_owned());
     }
     if reasons.is_empty() {

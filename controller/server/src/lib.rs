@@ -3,7 +3,6 @@
 //! `operations` has one function for each request of the admin API; `grpc` and `rest` serve them on one `port`. [`http`] is the other port.
 
 mod apps;
-mod compat;
 mod convert;
 mod events;
 mod grpc;
@@ -11,7 +10,6 @@ mod guest_rest;
 mod host_names;
 pub mod http;
 mod limits;
-mod log_target;
 mod ofctl;
 mod operations;
 pub mod page;
@@ -25,30 +23,27 @@ mod tests;
 mod traffic;
 
 pub use apps::Factory;
-#[doc(hidden)]
 pub use apps::check::check_reply;
-pub use compat::*;
 pub use convert::{marks_from, place_from, trail_from};
 pub use events::{EventBuffer, log_observer};
 pub use host_names::HostNames;
 // The command line shares the limits of files, and finds the rules that older releases declared as flows.
-#[doc(hidden)]
 pub use operations::file;
 pub use operations::read_connection;
 pub use port::serve;
 pub use rest::{is_same_origin, problem};
 pub use server::Server;
 
-use baton_node::alarms::Alarms;
-use baton_node::audit::Audit;
-use baton_node::cluster::feed::Feed;
+use baton_config::FlowTables;
+use baton_log::alarms::Alarms;
+use baton_log::audit::Audit;
+use baton_log::feed::Feed;
+use baton_metrics::Metrics;
+use baton_metrics::health::Monitor;
 use baton_node::cluster::releases::Releases;
-use baton_node::config::FlowTables;
-use baton_node::health::Monitor;
-use baton_node::memory::cost;
-use baton_node::metrics::Metrics;
-use baton_node::registry::Registry;
-use baton_node::transport::security::Security;
+use baton_registry::Registry;
+use baton_transport::memory::cost;
+use baton_transport::security::Security;
 use consensus::Consensus;
 use migration::NodeId;
 use std::sync::Arc;

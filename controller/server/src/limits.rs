@@ -11,12 +11,12 @@ use axum::http::header;
 use axum::http::request::Parts;
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
-use baton_node::audit::Audit;
-use baton_node::memory::Reservation;
-use baton_node::memory::streams::{COPIES, PREFIX_BYTES, announced_bytes};
-use baton_node::transport::grpc::Caller;
+use baton_log::audit::Audit;
 use baton_pki::tls::{Identity, Role};
 use baton_proto::{MAX_BULK_REQUEST, MAX_REQUEST};
+use baton_transport::grpc::Caller;
+use baton_transport::memory::Reservation;
+use baton_transport::memory::streams::{COPIES, PREFIX_BYTES, announced_bytes};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -175,7 +175,7 @@ const BULK_TIMEOUT: Duration = Duration::from_secs(600);
 mod tests {
     use super::*;
     use axum::body::Body;
-    use baton_node::metrics::Metrics;
+    use baton_metrics::Metrics;
 
     #[tokio::test]
     async fn a_viewer_uploads_only_dry_runs_and_takes_no_turn_of_another_role() {

@@ -18,8 +18,8 @@ use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::{Next, from_fn, map_response};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
-use baton_node::transport::grpc::Caller;
 use baton_pki::certificate::{Identity, Role};
+use baton_transport::grpc::Caller;
 use serde::Serialize;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn the_page_offers_every_protocol() {
-        for name in migration::ownership::Protocol::ALL.map(|protocol| protocol.name()) {
+        for name in migration::Protocol::ALL.map(|protocol| protocol.name()) {
             assert!(include_str!("page/controls.js").contains(&format!("{name:?},")), "{name}");
         }
     }

@@ -1,7 +1,7 @@
 //! The standard gRPC services for health checks and reflection. Every client of the admin port may use them.
 
 use crate::{Node, http};
-use baton_node::health::Health;
+use baton_metrics::health::Health;
 use baton_proto::ADMIN_DESCRIPTORS;
 use baton_proto::admin::admin_server::SERVICE_NAME;
 use std::time::Duration;

@@ -2,13 +2,13 @@
 
 use crate::events::history;
 use crate::{EventBuffer, Factory, HostNames, Node, http, port};
-use baton_node::config::{Config, History};
-use baton_node::metrics::Metrics;
+use baton_config::{Config, History};
+use baton_metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
-use baton_node::registry::Extensions;
+use baton_registry::Extensions;
 use consensus::{Revision, StateChange};
-use migration::ownership::Ownership;
 use platform::net;
+use state::Ownership;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;

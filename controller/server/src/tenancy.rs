@@ -7,11 +7,11 @@
 
 use super::Node;
 use super::operations::file::File;
-use baton_node::transport::grpc::Caller;
 use baton_pki::tls::Identity;
 use baton_proto::admin as proto;
-use migration::ownership::Ownership;
+use baton_transport::grpc::Caller;
 use openflow::Dpid;
+use state::Ownership;
 use tonic::{Request, Response, Status};
 
 /// The switches that a caller may see.

@@ -11,17 +11,16 @@ mod secured;
 mod watch;
 
 use super::*;
-use baton_node::registry::SharedState;
 use baton_proto::admin as proto;
 use baton_proto::client::{Client, connect};
+use baton_registry::SharedState;
 use consensus::Config;
 use migration::gate::Mode;
-use migration::ownership::{
-    Addresses, Command, Done, Level, MigrationId, Op, Protocol, Reply, Token,
-};
 use migration::report::{Mark, Message, Report, What};
-use migration::seat::{Guarantees, SwitchStatus};
+use migration::{MigrationId, Protocol, Token};
 use openflow::{Dpid, GenerationId, Role, Version};
+use seat::{Guarantees, SwitchStatus};
+use state::{Addresses, Command, Done, Level, Op, Reply};
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;

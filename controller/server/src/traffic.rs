@@ -2,8 +2,8 @@
 
 use super::Node;
 use crate::operations::Operations;
-use baton_node::metrics::{Counts, RuleCounts};
-use baton_node::registry::{Registry, query_switch};
+use baton_metrics::{Counts, RuleCounts};
+use baton_registry::{Registry, query_switch};
 use openflow::{Dpid, MultipartReplyBody, MultipartRequestBody, PortNo};
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Proposes the steps of migrations. Those that come while one is on its way share the next entry.
 
-use baton_common::log::Log;
+use baton_log::Log;
 use consensus::MAX_COMMAND_BYTES;
-use migration::ownership::{Advance, Level, Op, Ownership};
+use state::{Advance, Level, Op, Ownership};
 use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::time::timeout;

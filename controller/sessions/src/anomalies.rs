@@ -1,13 +1,12 @@
 //! Forged frames and excess floods from a switch: all are counted, and reported at a limited rate.
 
 use crate::dependencies::Dependencies;
-use baton_common::audit::Principal;
-use baton_common::log_target;
-use baton_common::metrics::Metrics;
-use baton_common::registry::SharedState;
-use migration::seat::Forger;
+use baton_log::audit::Principal;
+use baton_metrics::Metrics;
+use baton_registry::SharedState;
 use network::{DropReason, Stats};
 use openflow::Dpid;
+use seat::Forger;
 use std::time::{Duration, Instant};
 
 /// The counters of one session.
@@ -49,7 +48,7 @@ impl Anomalies {
     ) {
         self.count(dpid, stats, &node.metrics);
         let Some(Forgeries { links, markers }) = self.alarm(Instant::now()) else { return };
-        tracing::warn!(target: log_target::SUSPICIONS, %dpid, links, markers, "refused forged discovery frames or hand-over markers");
+        tracing::warn!(%dpid, links, markers, "refused forged discovery frames or hand-over markers");
         let Ok(address) = shared.peer_addr.parse() else { return };
         // Only the switch could identify the host.
         for (action, frames) in [("forge a link", links), ("forge a marker", markers)] {
@@ -65,7 +64,7 @@ impl Anomalies {
         let added = |reason| stats.dropped(reason) - before.dropped(reason);
         let floods = added(DropReason::OverBudget);
         if floods > 0 {
-            tracing::warn!(target: log_target::SUSPICIONS, %dpid, floods, "dropped floods above the rate limit");
+            tracing::warn!(%dpid, floods, "dropped floods above the rate limit");
             metrics.floods_refused(floods);
         }
         metrics.packet_ins_too_long(added(DropReason::Truncated));

@@ -1,8 +1,8 @@
 //! A session's connections to the node's applications.
 
 use baton_app::protocol::Input;
-use baton_common::registry::Link;
-use migration::seat::Obstacle;
+use baton_registry::Link;
+use seat::Obstacle;
 
 /// A session's ways to the applications. It has none if the node has none.
 #[derive(Default)]

@@ -1,11 +1,10 @@
 //! Parses a switch's declared objects from their text in the log, and looks up the ports that they name.
 
-use baton_common::log_target;
-use migration::ownership::{Declarations, Object, ObjectKind, Withdrawn};
 use network::Vlans;
 use network::declared::{Claim, Declared, Expiry, PortNames, Spec, State, Status, Target, Written};
 use openflow::Dpid;
 use openflow::ofctl::Ports;
+use state::{Declarations, Object, ObjectKind, Withdrawn};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -127,7 +126,7 @@ impl Reader {
             if let Some(missing) = named.find(|port| self.ports.number(port).is_none()) {
                 return State::NoPort(missing.to_owned());
             }
-            tracing::warn!(target: log_target::DECLARED, %dpid, %kind, name, %error, "this release cannot parse a declared object");
+            tracing::warn!(%dpid, %kind, name, %error, "this release cannot parse a declared object");
             State::Unsupported
         })
     }
@@ -167,7 +166,7 @@ pub(crate) fn unless_unchanged<T: Clone + PartialEq>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::ownership::{Command, Declaration, Level, Op, Ownership};
+    use state::{Command, Declaration, Level, Op, Ownership};
 
     fn declare(state: &mut Ownership, changes: &[(ObjectKind, &str, Option<&str>)]) {
         let changes = changes.iter().map(|&(kind, name, spec)| Declaration {

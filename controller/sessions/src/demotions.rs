@@ -1,8 +1,8 @@
 //! Notices that another controller takes a switch from its owner again and again.
 
-use baton_common::alarms::Alarms;
-use migration::ownership::{AlarmKind, Subject};
+use baton_log::alarms::Alarms;
 use openflow::{Dpid, Role};
+use state::{AlarmKind, Subject};
 use std::time::{Duration, Instant};
 
 /// When this node has lost the role `MASTER` outside of hand-overs, since the log gave it the switch.

@@ -15,17 +15,16 @@ use crate::round_trip::RoundTrip;
 use crate::setup::{Builder, Inputs};
 use crate::switch_io::SwitchIo;
 use crate::timers;
-use baton_common::clock::unix_ms;
-use baton_common::log_target;
-use baton_common::registry::{Ceiling, HostEvent, SharedState};
+use baton_metrics::clock::unix_ms;
+use baton_registry::{Ceiling, HostEvent, SharedState};
 use migration::NodeId;
-use migration::apps::errand::Proposal;
 use migration::delivery::Delivery;
-use migration::ownership::{Op, Ownership};
-use migration::seat::{Disposition, Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
 use network::declared::Target;
 use network::{AppEvent, Directory, Keyring, Station, Stats, Topology};
 use openflow::{Answer, BundleFlags, Dpid, Message, MessageType, Xid};
+use seat::apps::errand::Proposal;
+use seat::{Disposition, Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
+use state::{Op, Ownership};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -196,7 +195,7 @@ impl Io for Driver<'_> {
         self.read(|state| {
             state.decider().is_some()
                 || state.wants_one_guest().unwrap_or(self.io.node.config.guest.is_one)
-                    && state.level() >= migration::ownership::Level::FIFTH
+                    && state.level() >= state::Level::FIFTH
         })
     }
 
@@ -322,7 +321,7 @@ impl Io for Driver<'_> {
                 hosts.notify(HostEvent::Left(self.state.dpid, stations));
             }
             AppEvent::Denied(number, rule, packet) => {
-                tracing::info!(target: log_target::RULES, dpid = %self.state.dpid, number, rule, packet, "denied")
+                tracing::info!(target: "baton_sessions::denied", dpid = %self.state.dpid, number, rule, packet, "denied")
             }
             AppEvent::Thefts(flaps) => self.report_mac_flaps(&flaps),
             AppEvent::Loops(loops) => self.report_loops(&loops),

@@ -6,10 +6,10 @@ use guest::deciding::{Carrier, Exit, Turns};
 use guest::{Count, Host, Relay};
 use migration::NodeId;
 use migration::delivery::Checkpoint;
-use migration::ownership::Decider;
-use migration::seat::{GuestNote, GuestPacket, Io, Marker, Reading, Writer};
 use openflow::framing::Frames;
 use openflow::{Frame, Message};
+use seat::{GuestNote, GuestPacket, Io, Marker, Reading, Writer};
+use state::Decider;
 use std::time::Duration;
 
 /// These parts at one switch. The courier is the [`GuestDriver`]'s.

@@ -2,17 +2,16 @@
 
 use crate::driver::Driver;
 use crate::guest::Link;
-use baton_common::clock::millis;
-use baton_common::log_target;
+use baton_metrics::clock::millis;
 use guest::deciding::{Courier, Exit};
 use guest::{Answered, Count, Host, Sightings};
-use migration::ownership::{Decider, Level, Ownership};
-use migration::seat::{Body, GuestNote, HandOver, Io, Seat, Writer};
 use migration::{MigrationId, NodeId};
 use network::Forwarding;
 use network::declared::Target;
 use openflow::{Frame, Message, Xid};
 use parking_lot::MutexGuard;
+use seat::{Body, GuestNote, HandOver, Io, Seat, Writer};
+use state::{Decider, Level, Ownership};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -162,7 +161,7 @@ impl Host for GuestDriver<'_, '_> {
         if let Err(error) =
             openflow::encode(self.ctx.driver.state.shared.version, Xid(0), message, bytes)
         {
-            tracing::warn!(target: log_target::GUEST_DRIVER, %error, kind = message.type_name(), "late answer not forwarded");
+            tracing::warn!(%error, kind = message.type_name(), "late answer not forwarded");
         }
         if bytes.len() >= LATE_CHUNK {
             self.send_late();

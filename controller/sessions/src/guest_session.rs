@@ -4,16 +4,15 @@ use crate::guest::{Link, LinkEvent};
 use crate::guest_deciding::Deciding;
 use crate::guest_driver::{GuestDriver, Mandate, SeatContext};
 use crate::timers::Timer;
-use baton_common::clock::unix_ms;
-use baton_common::log_target;
-use baton_common::registry::GuestView;
+use baton_metrics::clock::unix_ms;
+use baton_registry::GuestView;
 use guest::deciding::Courier;
 use guest::{Count, Memory, Relay, State, TICK_EVERY, Violation};
-use migration::seat::{Body, HandOver, Io, Writer};
 use network::declared::Target;
 use openflow::framing::Frames;
 use openflow::outbox::HIGH_WATER;
 use openflow::{Frame, Refusal};
+use seat::{Body, HandOver, Io, Writer};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -231,7 +230,7 @@ impl GuestSession {
         for (count, messages) in Count::ALL.into_iter().zip(std::mem::take(&mut self.counts)) {
             let total = &mut self.view.counts[count as usize];
             if count == Count::Forgotten && *total == 0 && messages > 0 {
-                tracing::warn!(target: log_target::HOSTING, %dpid, "the guest writes more than is remembered: a take-over may not replay all of it");
+                tracing::warn!(%dpid, "the guest writes more than is remembered: a take-over may not replay all of it");
             }
             *total += messages;
             node.metrics.guests().count(count, messages);
@@ -248,7 +247,7 @@ impl GuestSession {
         ctx.driver.state.shared.set_guest(&self.view);
         if state != before {
             let why = Some(self.view.why.as_str()).filter(|why| !why.is_empty());
-            tracing::info!(target: log_target::HOSTING, %dpid, guest = %self.address, why, "the guest is {}", state.name());
+            tracing::info!(%dpid, guest = %self.address, why, "the guest is {}", state.name());
             node.registry.touch(dpid);
         }
     }

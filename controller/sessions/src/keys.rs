@@ -11,7 +11,7 @@
 //! A key exists only in memory, and is never logged or replicated. It is resent periodically to correct clock drift.
 
 use aws_lc_rs::{constant_time, hmac};
-use baton_common::clock::Clock;
+use baton_metrics::clock::Clock;
 use baton_proto::peer::DiscoveryKey;
 use migration::NodeId;
 use network::{Key, Keyring, Secret, Signer, Tag};

@@ -1,9 +1,8 @@
 //! Reports found and lost links to the log: batched, and only on change.
 
-use baton_common::log::Log;
-use baton_common::log_target;
-use migration::ownership::{Link, LinkChange, Op, Ownership};
+use baton_log::Log;
 use parking_lot::Mutex;
+use state::{Link, LinkChange, Op, Ownership};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -117,12 +116,12 @@ async fn propose(log: &Log, kind: Kind, changes: &[(Link, bool)]) -> bool {
     match log.propose(kind.op(change)).await {
         Ok(reply) => {
             if let Err(refusal) = reply.result {
-                tracing::warn!(target: log_target::LINKS, %refusal, "links not recorded");
+                tracing::warn!(%refusal, "links not recorded");
             }
             true
         }
         Err(error) => {
-            tracing::debug!(target: log_target::LINKS, %error, "links are not in the log yet");
+            tracing::debug!(%error, "links are not in the log yet");
             tokio::time::sleep(RETRY_AFTER).await;
             false
         }

@@ -2,10 +2,10 @@
 
 use crate::dependencies::Dependencies;
 use crate::task;
-use baton_common::config::Port;
-use baton_common::transport::listener::{Bounds, Connection, Eviction, Listener};
-use migration::ownership::{AlarmKind, Ownership, Subject};
+use baton_config::Port;
+use baton_transport::listener::{Bounds, Connection, Eviction, Listener};
 use platform::net::{TcpListener, TcpStream};
+use state::{AlarmKind, Ownership, Subject};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub fn listen(
 
 async fn accept(socket: TcpListener, node: Arc<Dependencies>, sessions: Handle) {
     // Unidentified connections must leave descriptors to sessions and to the log.
-    let descriptors = baton_common::metrics::max_descriptors().unwrap_or(u64::MAX);
+    let descriptors = baton_metrics::max_descriptors().unwrap_or(u64::MAX);
     let pending =
         node.config.limits.sessions.min(usize::try_from(descriptors / 3).unwrap_or(usize::MAX));
     let bounds = Bounds { capacity: node.config.limits.sessions, ..Bounds::with_capacity(pending) };

@@ -1,7 +1,7 @@
 //! The load that all sessions of a node cause together.
 
-use migration::seat::LongestWait;
 use parking_lot::Mutex;
+use seat::LongestWait;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;

@@ -4,8 +4,7 @@
 //! Flooding switches therefore get equal shares, and leave one such share free for the next burst. This is the rule for the shared buffers
 //! of switches (Choudhury and Hahne, "Dynamic queue length thresholds", 1998). It needs one counter, and no lock.
 
-use baton_common::clock::next_round;
-use baton_common::log_target;
+use baton_metrics::clock::next_round;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -44,7 +43,6 @@ impl Budget {
         let limit = platform::memory_limit().and_then(|it| usize::try_from(it).ok());
         if let Some((bytes, limit)) = bytes.zip(limit).filter(|&(bytes, limit)| bytes > limit / 2) {
             tracing::warn!(
-                target: log_target::NODE,
                 bytes,
                 limit,
                 "limits.packet_memory_bytes is over half of this node's memory, so a flood may end the node; lower it"

@@ -3,8 +3,8 @@
 //! A switch has a few requests at once, and never two equal ones. Other readers wait, and those with equal requests share one
 //! reply. It is requested after all of them have arrived, so nobody gets a reply that is older than their request.
 
-use baton_common::memory::Reservation;
-use baton_common::registry::{Query, QueryResult, refused_with};
+use baton_registry::{Query, QueryResult, refused_with};
+use baton_transport::memory::Reservation;
 use openflow::{Frame, Message, MultipartReplyBody, MultipartRequest, Version, Xid, encode};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

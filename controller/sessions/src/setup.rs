@@ -4,7 +4,6 @@ use crate::declared::unless_unchanged;
 use crate::dependencies::Dependencies;
 use consensus::Tasks;
 use migration::Token;
-use migration::ownership::Level;
 use network::Policy;
 use network::declared::{
     Former, Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows,
@@ -12,6 +11,7 @@ use network::declared::{
 use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
 use platform::spawn_blocking;
+use state::Level;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;

@@ -7,17 +7,15 @@ use crate::guest_session::GuestSession;
 use crate::queries::Queries;
 use crate::setup;
 use crate::switch_io::SwitchIo;
-use baton_common::registry::{
-    Ceiling, DemandMeter, Query, Replies, Sample, SharedState, Smoother, Usage,
-};
+use baton_registry::{Ceiling, DemandMeter, Query, Replies, Sample, SharedState, Smoother, Usage};
 use migration::engine::Side;
 use migration::gate::Mode;
-use migration::seat::{Body, HandOver, Seat, Settings, Timer, Unconfirmed};
 use network::declared::{PortNames, Status};
 use network::{App, Forwarding};
 use openflow::channel::SwitchInfo;
 use openflow::framing::Frames;
 use openflow::{Dpid, FlowMod, Frame, Message, RoleRequest, RoleStatus};
+use seat::{Body, HandOver, Seat, Settings, Timer, Unconfirmed};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -49,7 +47,7 @@ impl Switch {
             .with_link_timeout(config.link_timeout);
         let app = if config.answer_arp { app } else { app.without_answers() };
         let names = PortNames::of(&info.ports);
-        baton_common::config::Named(info.dpid)
+        baton_config::Named(info.dpid)
             .learn(names.name_of(openflow::PortNo::LOCAL).unwrap_or_default());
         *shared.port_names.lock() = Arc::new(names);
         let mut state = DriverState::new(info.dpid, shared, &io.node);

@@ -2,8 +2,7 @@
 
 use crate::dependencies::Dependencies;
 use crate::timers::Timers;
-use baton_common::log_target;
-use baton_common::metrics::Tally;
+use baton_metrics::Tally;
 use openflow::outbox::Outbox;
 use openflow::{Answer, Frame, Message, MessageType, Version, Xid};
 use std::sync::Arc;
@@ -85,7 +84,7 @@ impl SwitchIo {
         }
         node.load.add(self.tally.flush(&node.metrics, now, node.registry.has_guest()));
         if let Some((kind, error)) = self.out.take_failure() {
-            tracing::error!(target: log_target::OUTBOX, kind, %error, "message not sent");
+            tracing::error!(kind, %error, "message not sent");
         }
     }
 

@@ -14,18 +14,17 @@ use crate::socket::{Lag, ReadCounts, Socket};
 use crate::switch::Switch;
 use crate::switch_io::SwitchIo;
 use crate::timers::Timer;
-use baton_common::audit::Principal;
-use baton_common::log_target;
-use baton_common::registry::{Command, Mail, Registration, Removal, SharedState};
-use baton_common::transport::listener::{Connection, Eviction, Refused, Transport};
+use baton_log::audit::Principal;
 use baton_pki::tls;
+use baton_registry::{Command, Mail, Registration, Removal, SharedState};
+use baton_transport::listener::{Connection, Eviction, Refused, Transport};
 use bytes::{Bytes, BytesMut};
-use migration::ownership::{AlarmKind, Identity, Subject};
-use migration::seat::{Body, HandOver, Obstacle, SwitchStatus};
 use openflow::channel::{Action, Channel, CloseReason, Event, SwitchInfo};
 use openflow::framing::Frames;
 use openflow::outbox::HIGH_WATER;
 use openflow::{Dpid, ErrorCode, ErrorMessage, Message, Version};
+use seat::{Body, HandOver, Obstacle, SwitchStatus};
+use state::{AlarmKind, Identity, Subject};
 use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
@@ -43,7 +42,7 @@ pub(crate) async fn run(
     node: Arc<Dependencies>,
 ) {
     if let Err(error) = transport.reregister() {
-        return tracing::warn!(target: log_target::SESSION, peer = %connection.address(), %error, "cannot move a connection to its runtime");
+        return tracing::warn!(peer = %connection.address(), %error, "cannot move a connection to its runtime");
     }
     match transport {
         Transport::Plain(stream) => run_session(stream, connection, eviction, None, node).await,
@@ -77,7 +76,7 @@ async fn run_session<S>(
     if let Some(dpid) = session.switch.as_ref().map(Switch::dpid) {
         node.metrics.session_closed();
         node.alarms.clear_switch(dpid);
-        return tracing::info!(target: log_target::SESSION, %dpid, peer = %session.connection.address(), reason = %end, "session ended");
+        return tracing::info!(%dpid, peer = %session.connection.address(), reason = %end, "session ended");
     }
     match end {
         End::Refused(why) => refuse(&session.connection, &why, &node),
@@ -488,7 +487,7 @@ impl Session {
         let who =
             holder.map_or_else(|| Principal::at(peer), |it| Principal::authenticated(it, peer));
         if let Some(others) = self.connection.may_log(reason) {
-            tracing::error!(target: log_target::SESSION, %dpid, %peer, name = who.actor, why = %end, others, "refused a switch");
+            tracing::error!(%dpid, %peer, name = who.actor, why = %end, others, "refused a switch");
         }
         node.audit.refused(&who, "session", format!("switch {dpid}"), &end);
         let refusal = ErrorMessage { code: ErrorCode::BAD_REQUEST_PERMISSIONS, data: Bytes::new() };
@@ -541,7 +540,7 @@ impl Session {
             return self.refuse(dpid, "duplicate", End::Duplicate(dpid));
         };
         let holder = self.holder.as_ref().map(tracing::field::display);
-        tracing::info!(target: log_target::SESSION, %dpid, peer = %self.connection.address(), version = %info.version, ports = info.ports.len(), holder, "session up");
+        tracing::info!(%dpid, peer = %self.connection.address(), version = %info.version, ports = info.ports.len(), holder, "session up");
         self.io.node.metrics.session_opened();
         // A pin added since the check above found no session to notify.
         registration.mailbox.nudge();

@@ -1,6 +1,6 @@
 //! Named timers of one session.
 
-use baton_common::clock::{Clock, aligned};
+use baton_metrics::clock::{Clock, aligned};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use tokio::time::Instant;
 pub(crate) enum Timer {
     /// Handshake and keep-alive.
     Channel(openflow::channel::Timer),
-    Seat(migration::seat::Timer),
+    Seat(seat::Timer),
     /// Checks the queue of packet-ins.
     Admission,
     /// Checks whether the guest keeps up.
@@ -38,7 +38,7 @@ const TOGETHER: u64 = 64;
 impl Timers {
     pub(crate) fn set(&mut self, timer: Timer, after: Duration) {
         let due = Instant::now() + after;
-        let due = if after < COARSE || timer == Timer::Seat(migration::seat::Timer::Apps) {
+        let due = if after < COARSE || timer == Timer::Seat(seat::Timer::Apps) {
             due
         } else {
             aligned(due.into_std(), SLACK).into()

@@ -1,8 +1,8 @@
 //! Descriptions of protocols and rules, and hints after a refused migration.
 
 use super::args::{MigrateOptions, Switch};
-use migration::ownership::{Protocol, Rule};
 use migration::protocol::Probe;
+use migration::{Protocol, Rule};
 
 /// Returns when to use a protocol, in one line.
 pub(super) fn on_protocol(protocol: Protocol) -> &'static str {

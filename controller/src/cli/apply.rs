@@ -3,7 +3,6 @@
 use super::args::{Apply, ChangeOptions, Common};
 use super::exit::{Exit, Failure};
 use super::{actor, out, reach_with_status, request_within};
-use baton_node::config;
 use baton_proto::APPLY_FAILURE;
 use baton_proto::admin::{AccessChange, ApplyRequest, Difference, GroupMove};
 use baton_proto::client::{Client, client};
@@ -42,7 +41,7 @@ pub(super) fn read(path: &Path) -> Result<String, String> {
         std::fs::File::open(path).and_then(|mut file| read(&mut file))
     };
     limits::check_length(length.map_err(|error| error.to_string())?)?;
-    config::text::decode(&bytes)
+    baton_config::text::decode(&bytes)
 }
 
 /// Connects to a node that can apply files. During an upgrade, only some can.

@@ -9,8 +9,8 @@ use baton_proto::admin::{
 };
 use baton_proto::client::Client;
 use baton_server::{place_from, trail_from};
-use migration::ownership::{Broken, Place, Trail};
 use serde::Serialize;
+use state::{Broken, Place, Trail};
 use std::fs;
 use std::path::Path;
 

@@ -6,12 +6,12 @@ use super::args::{BalanceOptions, BalanceVerb, Common};
 use super::exit::{Exit, Failure};
 use super::{actor, group, out, placement, request, status, top};
 use balance::{Idle, Input, LOAD_OF_ONE, Meter, Move, NodeId, Oversized, Plan};
+use baton_config::text;
 use baton_node::balancing;
-use baton_node::config::text;
 use baton_pki::utc::millis;
 use baton_proto::admin::{BalanceRequest, Balancer, GroupMove, MigrateGroupRequest, StatusRequest};
 use baton_proto::client::Client;
-use migration::ownership::Motive;
+use state::Motive;
 use std::path::Path;
 use tokio::time::{Instant, sleep};
 

@@ -2,7 +2,7 @@
 
 use super::args::{Common, Verb};
 use super::out::Format;
-use baton_node::config::Named;
+use baton_config::Named;
 use baton_proto::admin::Switch;
 use baton_proto::client::Client;
 use std::collections::BTreeMap;

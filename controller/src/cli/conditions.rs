@@ -1,7 +1,7 @@
 //! The conditions in the status of a node of any release.
 
-use baton_node::health::Problem;
-use baton_node::health::conditions::{WARNING, of_alarm, of_problem};
+use baton_metrics::health::Problem;
+use baton_metrics::health::conditions::{WARNING, of_alarm, of_problem};
 use baton_proto::admin::{Condition, Remedy, StatusReply};
 use migration::NodeId;
 

@@ -3,7 +3,7 @@
 use super::args::ConfigVerb;
 use super::exit::{Exit, Failure};
 use super::out::{self, Format};
-use baton_node::config::{Config, ConfigError};
+use baton_config::{Config, ConfigError};
 
 pub(super) fn execute(verb: ConfigVerb, format: Format) -> Result<(), Failure> {
     match verb {

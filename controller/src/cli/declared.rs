@@ -10,10 +10,10 @@ use baton_proto::admin::{
     ListDeclaredReply, ListDeclaredRequest, ListSwitchesRequest, StatusRequest,
 };
 use baton_proto::client::Client;
-use migration::ownership::{Level, ObjectKind, service_actor};
 use network::declared::Written;
 use prost::Message;
 use serde::Serialize;
+use state::{Level, ObjectKind, service_actor};
 use std::borrow::Cow;
 
 /// An object with its switch, for CSV.

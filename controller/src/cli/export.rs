@@ -9,11 +9,11 @@ use balance::{Input, LOAD_OF_ONE, NodeId, Rule};
 use baton_proto::admin::{Declared, ListDeclaredReply, Policy, ShowPlacementRequest};
 use baton_proto::client::Client;
 use baton_server::file::rules_among;
-use migration::ownership::{ObjectKind, is_managed};
 use network::declared::Written;
 use openflow::Dpid;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
+use state::{ObjectKind, is_managed};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The sections of the file. Those that the user may not read are left out.

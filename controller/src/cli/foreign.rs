@@ -6,9 +6,9 @@ use super::exit::{Exit, Failure};
 use super::{actor, out, request_within, table_request};
 use baton_proto::admin::{Counted, Declaration, Declared, DumpSwitchRequest, RemoveFlowsRequest};
 use baton_proto::client::Client;
-use migration::ownership::ObjectKind;
 use network::declared::Written;
 use serde::Serialize;
+use state::ObjectKind;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -111,7 +111,7 @@ fn read(path: &Path) -> Option<Cluster> {
 }
 
 fn folder() -> PathBuf {
-    baton_node::config::folder("BATON_LOCAL_DIR", "/tmp")
+    baton_config::folder("BATON_LOCAL_DIR", "/tmp")
 }
 
 const PREFIX: &str = "baton-cluster-";

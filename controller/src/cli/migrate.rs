@@ -15,7 +15,7 @@ use baton_proto::admin::{
     GroupMove, MigrateGroupRequest, MigrateRequest, Migration, WatchMigrationsRequest,
 };
 use baton_proto::client::Client;
-use migration::ownership::Protocol;
+use migration::Protocol;
 use serde::Serialize;
 use std::ffi::OsString;
 use std::time::Duration;

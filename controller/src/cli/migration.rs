@@ -12,8 +12,9 @@ use baton_proto::admin::{
 };
 use baton_proto::client::Client;
 use baton_server::marks_from;
-use migration::ownership::{KEPT_MIGRATIONS, MigrationId};
+use migration::MigrationId;
 use serde::Serialize;
+use state::KEPT_MIGRATIONS;
 use tokio_stream::StreamExt;
 
 pub(super) async fn execute(

@@ -64,7 +64,6 @@ pub use exit::{Exit, Failure};
 
 use crate::Builder;
 use crate::decode::decode_lines;
-use ::migration::ownership::ObjectKind::{Group, Meter, Port};
 use args::{BalanceVerb, Common, HostVerb, LinkVerb, MigrationVerb, ScheduleVerb, Verb, View};
 use baton_pki::tls::ClientMaterial;
 use baton_proto::admin::StatusReply;
@@ -73,6 +72,7 @@ use baton_proto::client::{Client, ConnectError, Unreachable};
 use clap::FromArgMatches;
 use out::Format;
 use rustls::ClientConfig;
+use state::ObjectKind::{Group, Meter, Port};
 use std::io;
 use std::process::ExitCode;
 use std::sync::{Arc, LazyLock};

@@ -200,7 +200,7 @@ fn unchanged(what: String, status: &Status) -> Failure {
     match status.code() {
         Code::NotFound => failure.hint("nothing has changed").hint("list them: baton node list"),
         _ if failure.exit == Exit::Unhealthy => {
-            failure.hint(baton_node::health::conditions::RECOVERY)
+            failure.hint(baton_metrics::health::conditions::RECOVERY)
         }
         _ => failure,
     }

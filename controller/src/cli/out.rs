@@ -2,8 +2,8 @@
 
 use super::bridge_names;
 use super::exit::{Exit, Failure};
+use baton_config::Named;
 use baton_lab::spreadsheet;
-use baton_node::config::Named;
 use baton_node::visible::{Place, visible};
 pub(super) use baton_pki::utc::moment;
 use clap::ValueEnum;

@@ -10,8 +10,8 @@ use baton_proto::admin::{
 };
 use baton_proto::client::Client;
 use baton_server::file::rules_among;
-use migration::ownership::ObjectKind;
 use serde_json::json;
+use state::ObjectKind;
 use tonic::Code;
 
 /// Shows the forwarding mode, or changes it.

@@ -4,9 +4,8 @@ use super::chart::Parties;
 use super::out::{self, Colour, duration_us, list};
 use baton_proto::admin::{Candidate, Migration, Phases};
 use baton_server::marks_from;
-use migration::NodeId;
-use migration::ownership::Protocol;
 use migration::protocol::Probe;
+use migration::{NodeId, Protocol};
 
 /// Returns the description of a migration, without its sequence chart.
 pub(super) fn describe(record: &Migration) -> String {

@@ -9,7 +9,7 @@ mod http;
 use super::args::{Common, SupportBundle, View};
 use super::exit::{Exit, Failure};
 use super::{connect, out, read_failure, request};
-use baton_node::config::Config;
+use baton_config::Config;
 use baton_pki::utc::{moment, unix_ms};
 use baton_proto::admin::{
     ListAuditRequest, ListMigrationsRequest, ListNodesRequest, ListSwitchesRequest, Node,

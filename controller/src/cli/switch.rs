@@ -6,7 +6,7 @@ use super::args::{
 use super::exit::{Exit, Failure};
 use super::out::{self, Column, Format, dash, list, or_dash};
 use super::{actor, footer, read_failure, request, table_request};
-use baton_node::config::{self, Named};
+use baton_config::Named;
 use baton_proto::admin::{
     Change, Counted, Delivery, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchReply,
     ForgetSwitchRequest, HistoryRequest, LabelSwitchRequest, Lack, ListSwitchesRequest,
@@ -50,7 +50,7 @@ pub(super) async fn resolve(
     let names: Vec<_> = switches.iter().filter_map(|switch| switch.name).collect();
     // Text that is no datapath id is a usage error, with or without a cluster.
     let unresolved = |failure: Failure| {
-        let Some(name) = names.iter().find(|name| config::switch(name).is_none()) else {
+        let Some(name) = names.iter().find(|name| baton_config::switch(name).is_none()) else {
             return failure;
         };
         let why = format!("it is no datapath id, and bridges cannot be looked up: {}", failure.why);
@@ -66,7 +66,7 @@ pub(super) async fn resolve(
         let wanted = request(common, ListSwitchesRequest { bridge, ..Default::default() });
         match client.list_switches(wanted).await {
             Ok(reply) => known = reply.into_inner().switches,
-            Err(status) if names.iter().any(|name| config::switch(name).is_none()) => {
+            Err(status) if names.iter().any(|name| baton_config::switch(name).is_none()) => {
                 return Err(unresolved(Failure::from_status("", &status)));
             }
             // The command itself says what is wrong.
@@ -86,7 +86,7 @@ pub(super) async fn resolve(
                 .hint("nothing has changed")
                 .hint("see which switches there are: baton switch list")
         };
-        switch.dpid = match (&found[..], config::switch(name)) {
+        switch.dpid = match (&found[..], baton_config::switch(name)) {
             (&[dpid], _) => dpid,
             (_, Some(dpid)) if found.is_empty() || found.contains(&dpid) => dpid,
             ([], _) => return Err(wrong(format!("no bridge has this name; {}", args::DPID_FORMS))),

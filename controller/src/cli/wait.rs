@@ -4,7 +4,7 @@ use super::args::{Common, Condition, Wait};
 use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::{connect, node, status, switch};
-use baton_node::health::Verdict;
+use baton_metrics::health::Verdict;
 use baton_proto::admin::{StatusReply, StatusRequest, Switch};
 use baton_proto::client::Client;
 use std::time::Duration;

@@ -295,7 +295,7 @@ impl Drop for Lab {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use baton_node::config::Config;
+    use baton_config::Config;
 
     const PLAN: Plan = Plan {
         nodes: 3,

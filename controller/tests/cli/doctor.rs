@@ -3,8 +3,8 @@
 use super::process::NodeProcess;
 use super::{Cluster, baton, outcome, reserve_port, run};
 use migration::NodeId;
-use migration::ownership::Op;
 use serde_json::Value;
+use state::Op;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Read;

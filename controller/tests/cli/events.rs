@@ -1,9 +1,9 @@
 //! Following the cluster: `events`, `wait` and `status --watch`.
 
 use super::{Cluster, SWITCH, baton};
-use migration::NodeId;
-use migration::ownership::{MigrationId, Op};
+use migration::{MigrationId, NodeId};
 use openflow::{Dpid, GenerationId};
+use state::Op;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, ChildStdout, Stdio};
 

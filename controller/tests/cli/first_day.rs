@@ -3,9 +3,9 @@
 use super::process::{NodeProcess, configuration};
 use super::{Cluster, NAMED, SWITCH, baton, outcome, reserve_port, run};
 use migration::NodeId;
-use migration::ownership::Op;
 use openflow::{Dpid, GenerationId};
 use rustix::process::{Pid, Signal, kill_process};
+use state::Op;
 use std::fs::{Permissions, set_permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
@@ -244,10 +244,10 @@ fn a_node_starts_and_stops_with_a_quiet_log() {
 }
 
 #[test]
-fn a_log_filter_with_a_released_name_selects_exactly_its_lines() {
+fn a_log_filter_with_the_name_of_a_module_selects_exactly_its_lines() {
     for (name, level, expected) in [
-        ("controller::rounds", "debug", &["::presence"][..]),
-        ("controller::node", "info", &["", "::departure"]),
+        ("baton_node::tasks", "debug", &["::presence"][..]),
+        ("baton_node::node", "info", &["", "::shutdown"]),
     ] {
         let node = NodeProcess::start(&format!("format = 'json'\nlevel = '{name}={level}'"));
         let log = node.stop_after(name);

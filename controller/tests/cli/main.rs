@@ -11,19 +11,19 @@ mod names;
 mod process;
 mod several;
 
-use baton_node::alarms::Alarms;
-use baton_node::audit::Audit;
+use baton_config::FlowTables;
+use baton_log::alarms::Alarms;
+use baton_log::audit::Audit;
+use baton_metrics::Metrics;
+use baton_metrics::health::Monitor;
 use baton_node::cluster::releases::Releases;
-use baton_node::config::FlowTables;
-use baton_node::health::Monitor;
-use baton_node::metrics::Metrics;
-use baton_node::transport::security::Security;
 use baton_server::{HostNames, Node, log_observer, serve};
+use baton_transport::security::Security;
 use consensus::{Config, Consensus};
-use migration::NodeId;
-use migration::ownership::{Addresses, Command as Entry, Level, MigrationId, Op, Protocol};
 use migration::report::{Mark, Message, Report, What};
+use migration::{MigrationId, NodeId, Protocol};
 use openflow::{Dpid, GenerationId};
+use state::{Addresses, Command as Entry, Level, Op};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Output, Stdio};
@@ -348,7 +348,7 @@ impl Cluster {
         self.consensus.propose(entry).await.unwrap().result.unwrap();
     }
 
-    async fn until(&self, what: impl Fn(&migration::ownership::Ownership) -> bool) {
+    async fn until(&self, what: impl Fn(&state::Ownership) -> bool) {
         let mut ticks = tokio::time::interval(std::time::Duration::from_millis(5));
         while !self.consensus.read(&what) {
             ticks.tick().await;

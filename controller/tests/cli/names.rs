@@ -2,7 +2,7 @@
 
 use super::Cluster;
 use migration::NodeId;
-use migration::ownership::{Naming, Op};
+use state::{Naming, Op};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_files_and_paths_take_the_name_of_a_node() {

@@ -1,10 +1,10 @@
 //! `baton migrate` of several switches.
 
 use super::{Cluster, SWITCH};
-use migration::ownership::{MigrationId, Op, Ownership};
-use migration::{NodeId, Token};
+use migration::{MigrationId, NodeId, Token};
 use openflow::{Dpid, GenerationId};
 use serde_json::Value;
+use state::{Op, Ownership};
 use std::path::Path;
 use std::process::Command;
 use tempfile::TempDir;

@@ -6,7 +6,7 @@
 //!
 //! A host cannot forge one: its packets never come in by the port `CONTROLLER`.
 
-use balance::NodeId;
+use crate::NodeId;
 use bytes::{Buf, BufMut};
 use openflow::{Action, Message, PacketIn, PacketOut, PortNo};
 use serde::{Deserialize, Serialize};
@@ -50,7 +50,7 @@ const DIGESTED_BYTES: usize = 64;
 const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15;
 
 impl Name {
-    pub(super) const MASK: u32 = (1 << 24) - 1;
+    pub const MASK: u32 = (1 << 24) - 1;
 
     /// Returns a first name that other sessions are unlikely to be near to.
     pub fn first(node: NodeId, unix_us: u64) -> Self {
@@ -83,7 +83,7 @@ impl From<Name> for u32 {
 
 impl Position {
     /// Stands for the position of a packet-in that came before a session's first checkpoint.
-    pub(crate) const NONE: Self = Self { after: Name(0), count: u32::MAX, digest: 0 };
+    pub const NONE: Self = Self { after: Name(0), count: u32::MAX, digest: 0 };
 
     /// Returns the position of a checkpoint itself.
     pub fn at(name: Name) -> Self {

@@ -10,8 +10,7 @@
 //! would prove no more, since the other two fields are all that it could bind: which migration, and which of its candidates.
 //! And a host cannot even guess: what it sends comes in by a port of its own, never by `CONTROLLER`.
 
-use crate::id::MigrationId;
-use balance::NodeId;
+use crate::{MigrationId, NodeId};
 use bytes::Bytes;
 use openflow::{
     Action, FlowMod, FlowModFlags, FlowRemoved, FlowRemovedReason, Match, Message, PacketIn,

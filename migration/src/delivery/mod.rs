@@ -12,17 +12,10 @@
 //! With [`Delivery::ExactlyOnce`], answers and their checkpoint are one atomic bundle. The bundle also rewrites the *cursor*, a flow
 //! whose cookie is the position, because a switch may drop a checkpoint on its way to a controller.
 
-#[doc(hidden)]
-pub mod buffer;
 mod checkpoint;
-pub mod cursor;
-pub(crate) mod marker;
-mod stream;
+pub mod marker;
 
-pub use crate::compat::copies::Copies;
 pub use checkpoint::{Checkpoint, Name, Position};
-pub use stream::Stamp;
-pub(crate) use stream::{Excerpt, Stream};
 
 use crate::protocol::{UnknownName, find};
 use serde::{Deserialize, Serialize};

@@ -6,8 +6,8 @@
 
 use super::{Action, Engine, PeerMessage, Side};
 use crate::gate::Order;
-use crate::ownership::{NodeId, Token};
 use crate::protocol::{Barrier, Fact, Step};
+use crate::{NodeId, Token};
 
 impl Engine {
     /// Sets whether the hand-over is a race that lost a party, in a cluster whose nodes all know backups.

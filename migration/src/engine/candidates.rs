@@ -2,8 +2,8 @@
 
 use super::{Action, Engine, PeerMessage, Side, Timer};
 use crate::gate::Order;
-use crate::ownership::{AbortReason, NodeId, Rule as Choice};
 use crate::protocol::{Fact, Probe, Step};
+use crate::{AbortReason, NodeId, Rule as Choice};
 
 /// What the source knows of a candidate.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
@@ -35,7 +35,7 @@ impl Engine {
     }
 
     /// Returns the candidates that are yet to be invited; none once the race is decided.
-    pub(crate) fn uninvited(&self) -> impl Iterator<Item = NodeId> {
+    pub fn uninvited(&self) -> impl Iterator<Item = NodeId> {
         let is_open =
             self.side == Side::Source && !self.knows(Fact::Chosen) && self.proposed.is_none();
         self.candidates.iter().filter(move |c| is_open && !c.is_invited).map(|c| c.node)

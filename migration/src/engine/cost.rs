@@ -3,8 +3,8 @@
 
 use crate::engine::{Action, Engine, Event, PeerMessage, Proposal, Standing, SwitchEvent, Terms};
 use crate::gate::Order;
-use crate::ownership::{MigrationId, NodeId, Protocol, Rule, Token};
 use crate::protocol::Fact;
+use crate::{MigrationId, NodeId, Protocol, Rule, Token};
 use openflow::Role;
 use std::collections::{BTreeSet, VecDeque};
 

@@ -1,9 +1,9 @@
 //! What happens to a party, and what it does.
 
 use crate::gate::Order;
-use crate::ownership::{AbortReason, Migration, NodeId, State, Token};
 use crate::protocol::Barrier;
 use crate::report::{Message, What};
+use crate::{AbortReason, Migration, NodeId, State, Token};
 use openflow::Role;
 
 /// What happened.

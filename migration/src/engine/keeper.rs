@@ -1,8 +1,8 @@
 //! The source gives an heir the packet-ins that it holds back.
 
 use super::{Action, Engine, Side};
-use crate::ownership::{NodeId, Token};
 use crate::protocol::{Fact, Step};
+use crate::{NodeId, Token};
 
 impl Engine {
     /// The winner wants what this party holds back.

@@ -2,8 +2,8 @@
 
 use super::{Action, Engine, Outcome, Proposal, Side, Standing, Timer};
 use crate::gate::Order;
-use crate::ownership::{NodeId, Token};
 use crate::protocol::{Fact, Probe};
+use crate::{NodeId, Token};
 use openflow::Role;
 
 impl Engine {

@@ -4,7 +4,7 @@
 //! ends, because a winner of release 0.5 gives up a source that sends none.
 
 use super::{Action, Engine, Side};
-use crate::ownership::{Level, NodeId};
+use crate::NodeId;
 use crate::protocol::{Fact, Probe, Step};
 
 /// An engine has this while messages may be lost.
@@ -13,18 +13,17 @@ pub(super) struct Reminders;
 
 impl Engine {
     /// Takes in that every message arrives, unless [`Event::PeerLost`](super::Event::PeerLost) says otherwise.
-    pub(crate) fn trust_links(&mut self) {
+    pub fn trust_links(&mut self) {
         self.reminders = None;
     }
 
-    pub(crate) fn sends_heartbeats(&self, level: Level) -> bool {
-        level == Level::FIFTH
-            && matches!(self.side, Side::Source | Side::Keeper)
+    pub fn sends_heartbeats(&self) -> bool {
+        matches!(self.side, Side::Source | Side::Keeper)
             && (self.knows(Fact::Chosen) || self.knows(Fact::Committed))
     }
 
     /// Tells the source again what it was told before: what it has said since may have been lost.
-    pub(crate) fn remind(&mut self, actions: &mut Vec<Action>) {
+    pub fn remind(&mut self, actions: &mut Vec<Action>) {
         match self.side {
             _ if self.reminders.is_none() || self.over => {}
             // The commit says all that a lost invitation would.

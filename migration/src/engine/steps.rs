@@ -2,8 +2,8 @@
 
 use super::{Action, Engine, Outcome, PeerMessage, Proposal, Side, Timer};
 use crate::gate::Order;
-use crate::ownership::{AbortReason, Token};
 use crate::protocol::{Fact, HEIR, KEEPER, Rule, Step};
+use crate::{AbortReason, Token};
 use openflow::Role;
 
 impl Engine {

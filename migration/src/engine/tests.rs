@@ -7,8 +7,8 @@ mod race;
 use super::Action::{AskRole, ClearTimer, Over, Propose, SendBarrier, SendMarker, SetTimer, Tell};
 use super::winner::MAX_WAITS;
 use super::*;
+use crate::Rule as Choice;
 use crate::gate::Order;
-use crate::ownership::Rule as Choice;
 
 const S: NodeId = NodeId(1);
 const T: NodeId = NodeId(2);

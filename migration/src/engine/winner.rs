@@ -1,8 +1,8 @@
 //! The winner decides how long it waits for the source's last word, and when it takes over without it.
 
 use super::{Action, Engine, Proposal, Side, Timer};
-use crate::ownership::{NodeId, Token};
 use crate::protocol::{Fact, Probe};
+use crate::{NodeId, Token};
 
 /// How often a winner waits again for the source's word, before it goes on without.
 pub(super) const MAX_WAITS: u8 = 2;
@@ -61,7 +61,7 @@ impl Engine {
     }
 
     /// Returns whether this is a target whose marker or last checkpoint has not come. A switch drops packet-ins for a congested connection.
-    pub(crate) fn lacks_marker(&self) -> bool {
+    pub fn lacks_marker(&self) -> bool {
         self.side == Side::Target
             && (self.table.probe == Probe::Marker || self.knows(Fact::Copied))
             && !self.has_cut()

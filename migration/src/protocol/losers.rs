@@ -1,14 +1,13 @@
 //! The messages of the candidates that lose a race. A move does not wait for their accounts, so these follow from the table.
 
 use super::{Fact, Probe, Side, Step, Table};
+use crate::NodeId;
 use crate::report::{Message, Report, What};
-use balance::NodeId;
 use std::collections::BTreeMap;
 
 impl Table {
     /// Returns the messages of `report`, which is the account of a source and its winner, together with those of the `losers`. Each
     /// loser that was invited and has not refused counts with its whole run. `is_polled` says whether the rule asks for `ready`.
-    #[doc(hidden)]
     pub fn messages_with(
         &self,
         report: &Report,
@@ -40,7 +39,7 @@ impl Table {
     }
 
     /// Returns whether `candidate` was invited, or needs no invitation.
-    pub(crate) fn has_let_run(&self, report: &Report, candidate: NodeId) -> bool {
+    pub fn has_let_run(&self, report: &Report, candidate: NodeId) -> bool {
         self.starts == Side::Target || report.has(What::Sent(Message::Start), candidate)
     }
 

@@ -1,8 +1,8 @@
 //! The protocols by name.
 
 use super::{Fact, Step};
+use crate::NodeId;
 use crate::report::{Message, Report, What};
-use balance::NodeId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -83,7 +83,6 @@ impl Protocol {
     }
 
     /// Returns the protocol by which `winner` has got the switch, if this one was asked for.
-    #[doc(hidden)]
     #[must_use]
     pub fn as_run(self, report: &Report, winner: NodeId) -> Self {
         let has_marked = report.at(winner, What::Sent(Message::MarkerOut)).is_some();
@@ -119,7 +118,7 @@ impl FromStr for Protocol {
     }
 }
 
-pub(crate) fn find<T: Copy>(
+pub fn find<T: Copy>(
     kind: &'static str,
     name: &str,
     all: &[T],

@@ -6,7 +6,6 @@ pub(crate) mod setup;
 mod target;
 mod written;
 
-pub use crate::compat::declared::*;
 pub use notation::{NoSpec, Spec, parse_flow};
 pub use port_names::PortNames;
 pub use setup::{Former, RULES_PRIORITY, Setup, UserFlows};

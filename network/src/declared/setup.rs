@@ -44,13 +44,11 @@ pub struct Setup {
     /// When the session last saw the VLANs of its ports change.
     pub vlans_changed_at: Option<Duration>,
     /// What hosts may have been told before the last changes. An owner that has failed may not have withdrawn it.
-    #[doc(hidden)]
     pub former: Vec<Arc<Former>>,
 }
 
 /// The gateways and the VLANs of a switch's ports, as they were until some time.
 #[derive(Clone, Debug, Eq, PartialEq)]
-#[doc(hidden)]
 pub struct Former {
     pub until: Duration,
     pub gateways: BTreeMap<u16, Interface>,

@@ -40,7 +40,6 @@ impl Link {
 }
 
 /// Returns whether the switches of `link` are joined without it: by cables that work in both directions, or by `paths` through segments.
-#[doc(hidden)]
 pub fn has_detour(link: Link, cables: &BTreeSet<Link>, paths: &BTreeSet<Link>) -> bool {
     let mut components = Components::of_sure(cables, paths, |other| other.cable() != link.cable());
     !components.join(link.from, link.to)

@@ -43,7 +43,6 @@ pub use registers::RELEASE;
 pub use rules::rule_at;
 pub use services::name_of;
 pub use tables::{Stage, removal};
-#[doc(hidden)]
 pub use tallies::Tallies;
 
 use crate::declared::Setup;

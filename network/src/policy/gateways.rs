@@ -233,7 +233,6 @@ impl Routing {
     }
 
     /// Returns each route, with its router if that answers.
-    #[doc(hidden)]
     pub fn routers<'a>(
         &'a self,
         directory: &'a Directory,

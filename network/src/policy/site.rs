@@ -67,7 +67,6 @@ pub struct Assigned {
 struct Parsed<T>(Arc<OnceLock<Arc<T>>>);
 
 /// The numbers of each list of a policy, in their order; empty if none has any.
-#[doc(hidden)]
 pub type Numberings = Vec<Option<Arc<Numbering>>>;
 
 /// A change of a policy. What is absent stays.
@@ -90,7 +89,6 @@ pub struct PolicyChange {
     pub interfaces: Option<Interfaces>,
     /// The numbers of the lists after the change. The log has them behind the interfaces.
     #[serde(skip)]
-    #[doc(hidden)]
     pub numberings: Numberings,
 }
 
@@ -153,7 +151,6 @@ impl Policy {
     }
 
     /// Returns whether nodes of release 0.4 would misread it.
-    #[doc(hidden)]
     pub fn needs_fifth_level(&self) -> bool {
         let mut rules = self.lists.iter().flat_map(|it| &it.list.rules).chain(&self.expectations);
         rules.any(|rule| parse::needs_fifth_level(&rule.text))
@@ -162,7 +159,6 @@ impl Policy {
     }
 
     /// Returns a change of this policy with the numbers of its lists, which need cluster level 5.
-    #[doc(hidden)]
     pub fn number(&self, change: PolicyChange) -> PolicyChange {
         let after = self.after(change.clone());
         let lists = self.lists.iter().filter(|it| !it.list.is_empty());
@@ -184,14 +180,12 @@ impl Policy {
     }
 
     /// Returns the numbers of its lists.
-    #[doc(hidden)]
     pub fn numberings(&self) -> Numberings {
         let has_any = self.lists.iter().any(|it| it.numbering.is_some());
         self.lists.iter().filter(|_| has_any).map(|it| it.numbering.clone()).collect()
     }
 
     /// Returns the same with these numbers.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_numberings(mut self, numberings: Numberings) -> Self {
         for (it, numbering) in
@@ -215,7 +209,6 @@ impl Policy {
     }
 
     /// Returns how many rules of a switch still have to be [prepared](Self::prepare).
-    #[doc(hidden)]
     pub fn unprepared(&self, dpid: Dpid) -> usize {
         let is_due = |it: &&Assigned| {
             it.parsed.0.get().is_none() || it.numbering.is_some() && it.numbered.0.get().is_none()
@@ -224,7 +217,6 @@ impl Policy {
     }
 
     /// Parses the rules of a switch, which their first use would do otherwise.
-    #[doc(hidden)]
     pub fn prepare(&self, dpid: Dpid) {
         self.rules_of(dpid);
         self.numbered_rules_of(dpid);
@@ -266,7 +258,6 @@ impl Policy {
     }
 
     /// Returns `topology` with paths on which replies pass those switches again whose rules need to have seen the request.
-    #[doc(hidden)]
     pub fn steer(&self, topology: Topology) -> Topology {
         match self.has_rules() {
             true => topology.with_trackers(|dpid, peer| self.needs_request(dpid, peer)),

@@ -278,7 +278,6 @@ pub(super) fn vlans(text: &str) -> Result<RangeInclusive<u16>, NoPort> {
 const MAX_PORT_RANGE: u16 = 4_096;
 
 /// Reads a range of a switch's ports, like `1-24`.
-#[doc(hidden)]
 pub fn port_range(text: &str) -> Option<impl Iterator<Item = PortNo> + use<>> {
     let (first, last) = text.split_once('-')?;
     let (first, last): (u16, u16) = (first.parse().ok()?, last.parse().ok()?);

@@ -1,6 +1,5 @@
 //! Frames of hosts, at a switch that forwards by itself and is their gateway.
 
-use migration::apps::replica::{Piece, Replica};
 use migration::delivery::Checkpoint;
 use network::declared::Setup;
 use network::{
@@ -11,6 +10,7 @@ use openflow::{
     BufferId, Dpid, MacAddr, Match, Message, PacketIn, PacketInReason, Port, PortConfig, PortNo,
     PortState, TableId, Text, Version, key, ofctl,
 };
+use seat::apps::replica::{Piece, Replica};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,7 +40,8 @@ impl Secret for AnySecret {
 
 /// Checks that any frame is answered with messages that can be sent, or dropped.
 pub fn frames(input: &[u8]) {
-    let gateways = ["10.0.0.1/24", "fd00::1/64"].map(|it| Gateway::read(it, 0).expect("it is valid"));
+    let gateways =
+        ["10.0.0.1/24", "fd00::1/64"].map(|it| Gateway::read(it, 0).expect("it is valid"));
     let change = PolicyChange {
         mode: Some(Mode::Switched),
         gateways: Some(gateways.into()),

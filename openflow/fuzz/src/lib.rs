@@ -1,6 +1,6 @@
 //! The fuzz targets, which ordinary tests share.
 
-#[path = "../../../controller/common/src/memory/cost.rs"]
+#[path = "../../../controller/transport/src/memory/cost.rs"]
 pub mod cost;
 mod frames;
 #[path = "../../../controller/server/src/operations/file/limits.rs"]

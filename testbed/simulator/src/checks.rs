@@ -4,7 +4,7 @@ use crate::record::{Effect, Record};
 use crate::witness::Applied;
 use baton_lab::harness::VirtualSwitch;
 use baton_lab::harness::switches::Act;
-use migration::ownership::Cause;
+use state::Cause;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;

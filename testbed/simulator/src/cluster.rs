@@ -3,7 +3,7 @@
 use crate::engine::{self, Engine, MachineId};
 use crate::journal::{say, violate};
 use crate::witness::{Applied, Witness};
-use baton_node::config::Config;
+use baton_config::Config;
 use baton_node::node::{self, RunError, Threads};
 use parking_lot::Mutex;
 use std::cell::{Cell, RefCell};

@@ -85,4 +85,4 @@ impl<S: Subscriber> Layer<S> for Listener {
 }
 
 const COMMANDS: &str = "consensus::store::machine";
-const GAPS: &str = "controller::session::news";
+const GAPS: &str = "baton_sessions::driver::events";

@@ -2,7 +2,7 @@
 
 use baton_app::service::{Network, Plan, Service};
 use baton_app::{Application, Options, Outcome, Packet, Runner, Switch, Verdict};
-use baton_node::registry::Registry;
+use baton_registry::Registry;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;

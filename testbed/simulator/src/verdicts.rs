@@ -3,7 +3,7 @@
 use crate::engine::{self, MachineId};
 use crate::journal::violate;
 use migration::NodeId;
-use migration::ownership::{NodeState, Ownership};
+use state::{NodeState, Ownership};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

@@ -3,8 +3,8 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used)]
 
-use migration::ownership::Op;
 use serde_json::Value;
+use state::Op;
 use std::collections::BTreeSet;
 use std::process::Command;
 

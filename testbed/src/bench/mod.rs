@@ -7,5 +7,4 @@ pub mod handover;
 pub mod load;
 pub mod rivals;
 
-pub use crate::compat::in_bench::*;
 pub use baton_lab::stats;

@@ -3,10 +3,7 @@
 pub mod chaos;
 pub mod handover;
 pub mod operators;
-#[doc(hidden)]
 pub mod record;
 pub mod restart;
 pub mod storage;
 pub mod storm;
-
-pub use crate::compat::in_faults::*;

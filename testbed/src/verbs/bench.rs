@@ -9,7 +9,7 @@ use crate::harness::output::{save, save_json};
 use crate::harness::proxy::Distribution;
 use crate::harness::{Context, Failure, Form};
 use crate::verbs::{controllers, flood};
-use migration::ownership::Protocol;
+use migration::Protocol;
 use std::path::PathBuf;
 
 /// What can be measured.

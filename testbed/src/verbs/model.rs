@@ -1,8 +1,8 @@
 //! `testbed model`: every interleaving of one hand-over.
 
 use crate::harness::{Failure, Form};
-use migration::ownership::{Protocol, Rule};
 use migration::protocol::Probe;
+use migration::{Protocol, Rule};
 use serde::Serialize;
 use std::time::Instant;
 use worlds::model::{self, FaultKind, Found, Scenario};

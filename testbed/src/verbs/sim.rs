@@ -1,9 +1,10 @@
 //! `testbed sim`: seeded migrations in virtual time, with faults at every boundary.
 
 use crate::harness::{Failure, Form};
+use migration::Protocol;
 use migration::delivery::Delivery;
-use migration::ownership::{Level, Protocol};
 use serde::Serialize;
+use state::Level;
 use std::collections::BTreeMap;
 use std::num::NonZero;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,5 +1,5 @@
 use super::common::*;
-use migration::ownership::Protocol;
+use migration::Protocol;
 use testbed::bench::environment::Environment;
 use testbed::bench::handover::{Cell, Conditions, Delays, Outcome, Request, figure, run, table};
 use testbed::bench::load::{self, Mode, Plan, Shape, Version};

@@ -1,7 +1,8 @@
 //! What the tests share: clusters, waits and checks. All of it panics on failure.
 
-use migration::ownership::{Level, Protocol};
+use migration::Protocol;
 use serde_json::Value;
+use state::Level;
 use std::fs;
 pub(super) use testbed::harness::cluster::Options;
 pub(super) use testbed::harness::*;

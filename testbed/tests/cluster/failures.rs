@@ -1,7 +1,7 @@
 //! Hand-overs in which something fails at a moment that the switch sees; `testbed faults migrations` does the
 //! same at every moment.
 
-use migration::ownership::Protocol;
+use migration::Protocol;
 use testbed::faults::handover::{Campaign, Case, Ended, Fault, Phase, Trial, Victim};
 
 const RATE: u64 = 300;

@@ -2,9 +2,9 @@
 
 use super::common::*;
 use super::strangers::until_audited;
-use migration::seat::Marker;
 use migration::{MigrationId, NodeId};
 use openflow::Message;
+use seat::Marker;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;

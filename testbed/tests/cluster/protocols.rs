@@ -1,7 +1,7 @@
 //! Every protocol under load: each packet-in is answered once, and the roles end as specified.
 
 use super::common::*;
-use migration::ownership::Protocol;
+use migration::Protocol;
 use openflow::{Role, Version};
 
 const RATE: u64 = 500;

@@ -2,7 +2,7 @@
 
 use super::common::*;
 use super::protocols::moved;
-use migration::ownership::Protocol;
+use migration::Protocol;
 
 const RATE: u64 = 500;
 

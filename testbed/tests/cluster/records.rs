@@ -2,7 +2,7 @@
 
 use super::common::*;
 use baton_proto::admin::MigrateRequest;
-use migration::ownership::{KEPT_CHANGES, KEPT_MIGRATIONS};
+use state::{KEPT_CHANGES, KEPT_MIGRATIONS};
 use std::fs;
 
 async fn assert_history(all: usize) {

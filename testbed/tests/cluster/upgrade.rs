@@ -1,8 +1,8 @@
 //! Clusters whose nodes run different releases, and the data that earlier releases have left.
 
 use super::common::*;
-use migration::ownership::Level;
 use serde_json::Value;
+use state::Level;
 use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
 use std::process::Command;

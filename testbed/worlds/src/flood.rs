@@ -5,8 +5,6 @@ use bytes::{Bytes, BytesMut};
 use migration::NodeId;
 use migration::delivery::{Checkpoint, Delivery};
 use migration::gate::Limit;
-use migration::ownership::{Command, Level, Op, Ownership, Setting};
-use migration::seat::{Body, Excess, HandOver, Io, Seat, SeatEvent, Settings, SwitchStatus, Timer};
 use network::{AppEvent, Directory, Forwarding, Keyring, Signer, Station, Topology};
 use openflow::channel::SwitchInfo;
 use openflow::framing::{Frames, take_from_switch};
@@ -16,6 +14,8 @@ use openflow::{
     PacketIn, PacketInReason, Port, PortConfig, PortNo, PortState, Role, TableId, Text, Version,
     Xid, key,
 };
+use seat::{Body, Excess, HandOver, Io, Seat, SeatEvent, Settings, SwitchStatus, Timer};
+use state::{Command, Level, Op, Ownership, Setting};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -8,7 +8,6 @@
 //! - [`seeded`] is chance that a seed replays.
 
 mod answering;
-mod compat;
 pub mod crashes;
 pub mod flood;
 mod keyless;

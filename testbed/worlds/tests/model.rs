@@ -4,8 +4,9 @@
 
 use migration::delivery::Delivery::{self, AtLeastOnce, BestEffort, ExactlyOnce};
 use migration::gate::Order;
-use migration::ownership::{Level, Protocol, Rule as Choice};
 use migration::protocol::{Fact, Rule, Step, Table};
+use migration::{Protocol, Rule as Choice};
+use state::Level;
 use stateright::Model;
 use std::collections::HashMap;
 use worlds::crashes;

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 use migration::NodeId;
-use migration::ownership::{Migration, Protocol, Rule, State};
+use migration::{Migration, Protocol, Rule, State};
 use openflow::{Dpid, Version};
 use std::time::Duration;
 use vswitch::Switch;

@@ -5,8 +5,9 @@
 mod rare;
 
 use clap::ValueEnum;
+use migration::Protocol;
 use migration::delivery::Delivery;
-use migration::ownership::{Level, Protocol};
+use state::Level;
 use worlds::sim::{self, Activity, Fault, Mutant, Scenario, Tally, Workload};
 
 #[test]

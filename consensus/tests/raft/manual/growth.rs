@@ -2,10 +2,10 @@
 
 use crate::harness::Cluster;
 use consensus::Consensus;
-use migration::NodeId;
-use migration::ownership::{Addresses, Command, Done, MoveRequest, Op};
 use migration::report::{Mark, Message, Report, What};
+use migration::{MoveRequest, NodeId};
 use openflow::{Dpid, GenerationId};
+use state::{Addresses, Command, Done, Op};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

@@ -5,8 +5,9 @@ use super::programs::check_program;
 use super::sweep::{Sweep, Swept, name_of};
 use super::values::normal;
 use super::{Setting, function};
-use migration::ownership::{ClusterSettings, Protocol};
+use migration::Protocol;
 use migration::protocol::Probe;
+use state::ClusterSettings;
 use std::fmt;
 use std::path::Path;
 

@@ -4,8 +4,8 @@ use super::file::within;
 use super::values::{Time, Word};
 use crate::topology::{MAX_DELAY, Quality};
 use crate::units;
-use migration::ownership::StandbyLimit;
 use serde::Deserialize;
+use state::StandbyLimit;
 use std::time::Duration;
 
 /// The section `links`.

@@ -10,7 +10,7 @@ use crate::topology::{
     Coordinates, DelayUnit, GENERATED, Hints, MAX_DELAY, MAX_SIMULATED_NODES, Network, Node, Place,
     Placement, Topology,
 };
-use baton_node::config::text;
+use baton_config::text;
 use serde::Deserialize;
 use std::io::Read;
 use std::ops::RangeInclusive;
@@ -335,8 +335,7 @@ fn topology(name: &str, hints: Hints, home: &Path) -> Result<Topology, String> {
 
 /// Returns the text of a file in UTF-8 or UTF-16, or else in Latin-1, which GML prescribes and spreadsheets write.
 pub(super) fn read(name: &str, home: &Path) -> Result<String, String> {
-    let path =
-        home.join(baton_node::config::expand(Path::new(name)).map_err(|error| error.to_string())?);
+    let path = home.join(baton_config::expand(Path::new(name)).map_err(|error| error.to_string())?);
     let mut bytes = Vec::new();
     let read = std::fs::File::open(path)
         .and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes));

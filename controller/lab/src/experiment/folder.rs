@@ -58,7 +58,6 @@ impl<'a> Folder<'a> {
     }
 
     /// Has the report show the slowest migrations. `chart` draws a record, with the marks that a simulated one has beside it.
-    #[doc(hidden)]
     pub fn draw_migrations_with(&mut self, chart: fn(&Migration, &[Mark]) -> String) {
         self.chart = Some(chart);
     }

@@ -72,7 +72,7 @@ impl Function {
     ) -> Result<Option<Self>, Failure> {
         let Policy::Function(name) = &run.case.policy else { return Ok(None) };
         let python = setting.settings.get("apps").and_then(|it| it.get("python")?.as_str());
-        let default = baton_node::config::Apps::default_python();
+        let default = baton_config::Apps::default_python();
         let mut command = Command::new(python.unwrap_or(&default));
         let full = name
             .strip_suffix(".py")

@@ -2,7 +2,7 @@
 
 use super::Setting;
 use super::conditions::Service;
-use baton_node::config::Config;
+use baton_config::Config;
 use std::net::SocketAddr;
 use std::path::Path;
 use toml::{Table, Value};

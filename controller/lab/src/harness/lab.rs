@@ -5,7 +5,7 @@ use crate::harness::{
     cluster, credentials, ensure, switches, wait_until,
 };
 use futures_util::future::{join_all, try_join_all};
-use migration::ownership::Protocol;
+use migration::Protocol;
 use rustls::ClientConfig;
 use std::sync::Arc;
 use std::time::Duration;

@@ -8,7 +8,6 @@ use std::time::Duration;
 use std::{fmt, fs, io};
 
 /// The environment variable with the id of the process that a node ends with.
-#[doc(hidden)]
 pub const STARTED_BY: &str = "BATON_STARTED_BY";
 
 /// A process that any thread can signal. The handle is valid until the process is waited for.

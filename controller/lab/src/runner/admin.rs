@@ -7,7 +7,7 @@ use baton_proto::admin::{
     StatusReply, StatusRequest, Switch,
 };
 use baton_proto::client::{self, Client};
-use migration::ownership::{Protocol, Rule};
+use migration::{Protocol, Rule};
 use openflow::Dpid;
 use rustls::ClientConfig;
 use std::net::SocketAddr;

@@ -3,10 +3,10 @@
 //! It is one server for all switches of the node, which take turns. Only packet-ins that the node answers reach an application, so a
 //! standby's copies cost nothing, and the backlog lies where a move finds it.
 
-use crate::config::Apps;
-use crate::registry::Registry;
 use baton_app::protocol::{Event, Input, Reply};
 use baton_app::{Manifest, Verdict};
+use baton_config::Apps;
+use baton_registry::Registry;
 use openflow::Dpid;
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{BuildHasher, RandomState};

@@ -3,21 +3,20 @@
 //! Its events come one at a time, and each is written to the log before it takes effect. So is its agenda. What changes there
 //! without an effect, such as the time of a timer whose handler did nothing, is written within a second.
 
-use crate::clock::unix_ms;
-use crate::cluster::log::Log;
 use crate::cluster::peers::Peers;
-use crate::log_target;
-use crate::registry::{Call, Central, Command, Link, Registry, Slot};
 use baton_app::protocol::{Event, Input, Reply};
 use baton_app::{CLUSTER, Change, State, limits};
+use baton_log::Log;
+use baton_metrics::clock::unix_ms;
 use baton_proto::peer::AppResponse;
-use migration::apps::agenda::{Agenda, Outgoing};
-use migration::apps::chain::Presence;
-use migration::apps::effects::Effects;
-use migration::apps::{AppNote, digest};
-use migration::ownership::{AppWrite, EventWrite, Level, Op, Refusal};
-use migration::seat::{Body, HandOver};
+use baton_registry::{Call, Central, Command, Link, Registry, Slot};
 use migration::{MigrationId, NodeId, Token};
+use seat::apps::agenda::{Agenda, Outgoing};
+use seat::apps::chain::Presence;
+use seat::apps::effects::Effects;
+use seat::apps::{AppNote, digest};
+use seat::{Body, HandOver};
+use state::{AppWrite, EventWrite, Level, Op, Refusal};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -141,7 +140,7 @@ impl Host {
         let (name, (to_mail, mail), (to_calls, calls)) =
             (&self.slot().name, channel(MAX_MAIL), channel(MAX_CALLS));
         *self.slot().central.lock() = Some(Central { mail: to_mail, calls: to_calls });
-        tracing::info!(target: log_target::APPS, app = name, "this node runs the copy for the cluster");
+        tracing::info!(app = name, "this node runs the copy for the cluster");
         let [state, saved] = self.log.consensus.read(|state| {
             self.records()
                 .map(|name| state.app_record(CLUSTER, &name).cloned().unwrap_or_default().durable)
@@ -324,7 +323,11 @@ impl Term<'_> {
                 if let Err(why) = &outcome
                     && self.host.slot().fail(why).is_power_of_two()
                 {
-                    tracing::warn!(target: log_target::APPS, app = self.host.slot().name, why, "an event of the cluster has had no effect");
+                    tracing::warn!(
+                        app = self.host.slot().name,
+                        why,
+                        "an event of the cluster has had no effect"
+                    );
                 }
                 return Ok(outcome);
             }

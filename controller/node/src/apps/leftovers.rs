@@ -2,12 +2,12 @@
 
 use crate::cluster::member::Member;
 use crate::cluster::query::{Peer, ask_each, peer_of};
-use crate::registry::{Command, Registry, Removal, query_switch};
 use baton_proto::admin::ListAppsRequest;
-use migration::ownership::{Declaration, Op, Ownership};
+use baton_registry::{Command, Registry, Removal, query_switch};
 use openflow::{
     Dpid, FlowMod, FlowModCommand, FlowStatsRequest, MultipartReplyBody, MultipartRequestBody,
 };
+use state::{Declaration, Op, Ownership};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::sync::Arc;

@@ -9,18 +9,17 @@ mod reload;
 pub mod services;
 pub mod view;
 
-use crate::alarms::Alarms;
-use crate::cluster::feed::Feed;
-use crate::config::Config;
-use crate::log_target;
-use crate::metrics::Metrics;
-use crate::registry::{Registry, Slot};
 use baton_app::{Link, Shared};
+use baton_config::Config;
+use baton_log::alarms::Alarms;
+use baton_log::feed::Feed;
+use baton_metrics::Metrics;
+use baton_registry::{Registry, Slot};
 use consensus::Consensus;
-use migration::apps::chain::Presence;
-use migration::apps::digest;
-use migration::ownership::{AlarmKind, Subject};
 use program::Program;
+use seat::apps::chain::Presence;
+use seat::apps::digest;
+use state::{AlarmKind, Subject};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -178,7 +177,7 @@ impl Watch {
             (if is_silent { self.silent_for + ROUND } else { Duration::ZERO }, Duration::ZERO);
         if self.silent_for > node.config.apps.timeout {
             let why = format!("it did not answer for {} ms", node.config.apps.timeout.as_millis());
-            tracing::warn!(target: log_target::APPS, app = slot.name, why, "an application hangs");
+            tracing::warn!(app = slot.name, why, "an application hangs");
             node.registry.detach(place, connection, why);
         }
         let errors = slot.errors.load(Ordering::Relaxed);

@@ -1,7 +1,6 @@
 //! Passes what a program prints to the node's log, and keeps its last lines for `baton app logs`.
 
-use crate::log_target;
-use crate::registry::Output;
+use baton_registry::Output;
 use std::io::{self, BufRead, BufReader, PipeWriter, Read};
 
 const MAX_LINES: usize = 1_000;
@@ -22,10 +21,12 @@ pub(super) fn pipe(app: String, output: Output) -> io::Result<PipeWriter> {
             let text = String::from_utf8_lossy(&std::mem::take(&mut line))
                 .trim_end()
                 .replace(char::is_control, " ");
-            tracing::info!(target: log_target::APPS, app, "{text}");
+            tracing::info!(app, "{text}");
             let mut lines = output.lock();
-            let at_us =
-                lines.back().map_or(0, |(last, _)| last + 1).max(crate::clock::unix_ms() * 1_000);
+            let at_us = lines
+                .back()
+                .map_or(0, |(last, _)| last + 1)
+                .max(baton_metrics::clock::unix_ms() * 1_000);
             if lines.len() == MAX_LINES {
                 lines.pop_front();
             }

@@ -1,8 +1,7 @@
 //! The process of an application that its node starts.
 
-use crate::config::{App, Config};
-use crate::log_target;
-use crate::registry::Output;
+use baton_config::{App, Config};
+use baton_registry::Output;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
@@ -80,7 +79,7 @@ impl Program {
             None if self.age < self.pause => return None,
             None => match self.spawn() {
                 Ok(child) => {
-                    tracing::info!(target: log_target::APPS, app = self.name, pid = child.id(), "started an application");
+                    tracing::info!(app = self.name, pid = child.id(), "started an application");
                     (self.child, self.was_connected, self.age) =
                         (Some(child), false, Duration::ZERO);
                     return None;
@@ -106,7 +105,7 @@ impl Program {
                 }
             },
         };
-        tracing::warn!(target: log_target::APPS, app = self.name, why, "an application is not running");
+        tracing::warn!(app = self.name, why, "an application is not running");
         let has_worked = self.was_connected && self.age >= Duration::from_secs(1);
         self.pause =
             if has_worked { Duration::ZERO } else { MAX_PAUSE.min(self.pause * 2 + 2 * elapsed) };

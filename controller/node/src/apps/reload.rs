@@ -2,9 +2,8 @@
 
 use super::program::Program;
 use super::{ROUND, Supervisor};
-use crate::log_target;
-use crate::registry::{Reload, Slot};
-use migration::apps::chain::Presence;
+use baton_registry::{Reload, Slot};
+use seat::apps::chain::Presence;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, SystemTime};
 
@@ -60,10 +59,10 @@ impl Reloads {
             // The requester may be gone.
             (Some((_, done)), outcome) => drop(done.send(outcome)),
             (None, Ok(())) => {
-                tracing::info!(target: log_target::APPS, app = slot.name, "reloaded the changed file")
+                tracing::info!(app = slot.name, "reloaded the changed file")
             }
             (None, Err(why)) => {
-                tracing::warn!(target: log_target::APPS, app = slot.name, why, "the changed file is refused");
+                tracing::warn!(app = slot.name, why, "the changed file is refused");
                 slot.fail(&why);
             }
         }

@@ -5,20 +5,20 @@
 use super::view;
 use crate::cluster::member::Member;
 use crate::cluster::query::{declared_states, peer_of};
-use crate::config::{FlowTables, Named};
-use crate::registry::{Extensions, Registry};
 use baton_app::service::{Network, Plan, STATUS, Service, Status};
 use baton_app::{Item, SECTION};
+use baton_config::{FlowTables, Named};
 use baton_proto::admin as proto;
 use baton_proto::peer::{DeclaredState, DeclaredStates};
+use baton_registry::{Extensions, Registry};
 use consensus::MAX_COMMAND_BYTES;
-use migration::ownership::{
-    AppWrite, Declaration, Declarations, Done, EntriesChange, Level, ObjectKind, Op, Ownership,
-    SERVICE_OBJECTS, is_managed, service_actor,
-};
 use network::entries::Entry;
 use network::pipeline::flat::ENTRIES_STATE;
 use openflow::Dpid;
+use state::{
+    AppWrite, Declaration, Declarations, Done, EntriesChange, Level, ObjectKind, Op, Ownership,
+    SERVICE_OBJECTS, is_managed, service_actor,
+};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -322,7 +322,7 @@ impl Planner {
         changes: Vec<(String, Option<Arc<Entry>>)>,
     ) -> Result<(), Stop> {
         let change = EntriesChange { service: self.name.clone(), expects: *revision, changes };
-        let upload = migration::apps::digest(&(self.member.log.id, &self.name, *revision));
+        let upload = seat::apps::digest(&(self.member.log.id, &self.name, *revision));
         for op in change.ops(upload).into_iter().filter(|_| !change.changes.is_empty()) {
             if let Done::Declared { revision: next } = self.decide(op).await? {
                 *revision = next;
@@ -448,7 +448,7 @@ impl Planner {
     }
 
     async fn decide(&self, op: Op) -> Result<Done, Stop> {
-        use migration::ownership::Refusal::{AppKeyChanged, Redeclared, UploadLost};
+        use state::Refusal::{AppKeyChanged, Redeclared, UploadLost};
         match self
             .member
             .log

@@ -1,16 +1,16 @@
 //! The network, as applications and services see it.
 
-use crate::clock::unix_ms;
-use crate::config::FlowTables;
-use crate::registry::Registry;
 use baton_app::service::{Network, View};
 use baton_app::{Host, Link};
-use migration::ownership::Ownership;
+use baton_config::FlowTables;
+use baton_metrics::clock::unix_ms;
+use baton_registry::Registry;
 use network::declared::PortNames;
 use network::pipeline::flat;
 use network::{Directory, Mode, PortVlans, Vlans};
 use openflow::ofctl::Ports;
 use openflow::{Dpid, PortNo, TableId};
+use state::Ownership;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

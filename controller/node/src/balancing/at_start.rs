@@ -1,8 +1,8 @@
 //! Turns the balancer on when a node starts (`cluster.balance`), so that a node from an autoscaler gets switches.
 
-use crate::cluster::log::Log;
 use balance::{Balancer, Settings};
-use migration::ownership::Op;
+use baton_log::Log;
+use state::Op;
 use std::time::Duration;
 
 /// Returns once the balancer is on. It keeps the settings of one that is on already.

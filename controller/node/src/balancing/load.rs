@@ -3,13 +3,13 @@
 //! The setting and each move are in the log. A new leader measures the load again before it plans.
 
 use super::measured::{demands, with_round_trips};
-use crate::alarms::Alarms;
-use crate::clock::{millis, next_round, unix_ms};
 use crate::cluster::member::Member;
 use crate::cluster::query;
-use crate::registry::Registry;
 use balance::{Balancer, Decision, Input, NodeId, Oversized, Reports};
-use migration::ownership::{AlarmKind, GroupStage, Motive, Op, Subject};
+use baton_log::alarms::Alarms;
+use baton_metrics::clock::{millis, next_round, unix_ms};
+use baton_registry::Registry;
+use state::{AlarmKind, GroupStage, Motive, Op, Subject};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};

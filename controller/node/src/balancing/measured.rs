@@ -1,13 +1,13 @@
 //! The loads that nodes report, as the input of plans.
 
 use crate::cluster::query;
-use crate::registry::Registry;
-use crate::transport::security::Security;
 use balance::{Demand, Input, NodeId};
 use baton_proto::admin::{ListLoadsReply, Load};
+use baton_registry::Registry;
+use baton_transport::security::Security;
 use consensus::Consensus;
-use migration::ownership::{DrainPlan, Ownership};
 use openflow::Dpid;
+use state::{DrainPlan, Ownership};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::timeout;

@@ -12,11 +12,10 @@ pub(crate) use load::run;
 pub use measured::{DrainTargets, with_round_trips};
 pub(crate) use rules::run as enforce_rules;
 
-use crate::cluster::log::Log;
-use crate::log_target;
 use balance::{Input, Meter, Move, NodeId};
+use baton_log::Log;
 use baton_proto::admin::ListLoadsReply;
-use migration::ownership::{Done, GroupId, GroupMove, GroupOrder, Motive, Op, Ownership};
+use state::{Done, GroupId, GroupMove, GroupOrder, Motive, Op, Ownership};
 
 /// Feeds the switches' packet-in totals to `meter`. Each millisecond that a guest has spent counts as one more.
 pub fn count(meter: &mut Meter, reply: &ListLoadsReply, now_ms: u64) {
@@ -66,7 +65,7 @@ async fn begin(
         reason: String::new(),
     };
     let begun = log.decide_for(actor, op).await.map(|reply| reply.result);
-    tracing::info!(target: log_target::BALANCING, ?motive, ?begun, "the leader has planned moves");
+    tracing::info!(?motive, ?begun, "the leader has planned moves");
     if let Ok(Ok(Done::Grouped(id))) = begun { Some(id) } else { None }
 }
 

@@ -1,9 +1,9 @@
 //! Moves switches that break a placement rule, after the rules change or a node returns.
 
-use crate::cluster::log::Log;
 use balance::Plan;
-use migration::ownership::{Motive, Ownership};
+use baton_log::Log;
 use platform::spawn_blocking;
+use state::{Motive, Ownership};
 use std::time::Duration;
 use tokio::time::sleep;
 

@@ -13,12 +13,11 @@
 //! Without TLS, the request must hold the cluster id and last boot id from the member's data. If the leader still reaches the
 //! member at its old address, the requester is a clone, and exits.
 
-use crate::clock::next_round;
 use crate::cluster::joining;
 use crate::cluster::member::Member;
-use crate::log_target;
-use crate::transport::security::Security;
+use baton_metrics::clock::next_round;
 use baton_proto::peer::JoinRequest;
+use baton_transport::security::Security;
 use consensus::{Consensus, Newcomer};
 use migration::NodeId;
 use std::time::Duration;
@@ -92,7 +91,7 @@ async fn announce(node: &Member, here: &str) -> Result<(), Status> {
     for (_, address) in members_at_seeds(node).await.into_iter().chain(joining::others(node)) {
         match joining::announce_address(node, &address, here).await {
             Ok(()) => {
-                tracing::info!(target: log_target::MOVING, %address, %here, "the cluster knows the new address of this node");
+                tracing::info!(%address, %here, "the cluster knows the new address of this node");
                 return Ok(());
             }
             Err(status) if refusal.code() == Code::Unavailable => {

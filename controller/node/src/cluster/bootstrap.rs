@@ -13,14 +13,13 @@
 //! A node with data also queries configured members that its log lacks ([`check_for_rival`]): they may have founded another
 //! cluster while it was down.
 
-use crate::clock::next_round;
 use crate::cluster::joining;
 use crate::cluster::member::Member;
-use crate::log_target;
+use baton_metrics::clock::next_round;
 use baton_proto::peer::{Belonging, StandingReply};
 use consensus::Consensus;
 use migration::NodeId;
-use migration::ownership::Refusal;
+use state::Refusal;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -117,7 +116,6 @@ fn warn_of_non_members(node: &Member, answers: &Answers) {
     for (id, (address, _)) in answers {
         if !node.log.consensus.read(|state| state.retired().contains_key(id)) {
             tracing::warn!(
-                target: log_target::FOUNDING,
                 "cluster.members names node {id} at {address}, which is no member of this cluster; to let it in, start it with: \
                  --join {here}"
             );

@@ -1,9 +1,9 @@
 //! The node's [`Detector`], with the clock and the sockets that feed it.
 
 use migration::NodeId;
-use migration::detector::Detector;
 use parking_lot::Mutex;
 use platform::net::TcpStream;
+use state::detector::Detector;
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;

@@ -3,15 +3,14 @@
 //! A repeated call can have another effect, because answers hold ids and entries expire. A guest that answers one differently is
 //! *unfaithful*: the node says so, and keeps the writes of its repeated calls from the switches.
 
-use super::log::Log;
 use super::stored_calls::{self as stored, CLEAR, Stored};
-use crate::alarms::Alarms;
-use crate::config::Config;
-use crate::registry::Registry;
-use baton_common::log_target;
+use baton_config::Config;
+use baton_log::Log;
+use baton_log::alarms::Alarms;
 use baton_proto::http;
 use baton_proto::peer::{GuestCall, GuestResponse};
-use migration::ownership::{AlarmKind, Op, Ownership, Subject};
+use baton_registry::Registry;
+use state::{AlarmKind, Op, Ownership, Subject};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -253,7 +252,11 @@ impl GuestCalls {
                 }
             }
         };
-        tracing::warn!(target: log_target::HOSTING, call = stored::key(number), why, "the guest has not taken a REST call that the deciding guest took");
+        tracing::warn!(
+            call = stored::key(number),
+            why,
+            "the guest has not taken a REST call that the deciding guest took"
+        );
         if !self.is_unfaithful() {
             *self.fault.lock() = Some((number, why));
             self.report();

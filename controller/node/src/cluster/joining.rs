@@ -13,17 +13,16 @@
 //! Each step is idempotent, so the node retries after it or the leader crashes. An empty disk may belong to a node that lost its
 //! votes. So the node accepts no Raft messages until the cluster confirms that its id has never voted.
 
-use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::releases::Release;
-use crate::log_target;
-use crate::transport::security::Security;
+use baton_log::Log;
 use baton_proto::connector;
 use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::seed_client::SeedClient;
 use baton_proto::peer::{GreetReply, GreetRequest, JoinRequest, StandingReply, StandingRequest};
+use baton_transport::security::Security;
 use migration::NodeId;
-use migration::ownership::{Level, Ownership};
+use state::{Level, Ownership};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
@@ -54,7 +53,7 @@ pub(crate) async fn join(node: &Member, options: &Join) -> Result<(), String> {
                 }
                 Ok(None) => {
                     replaced = true;
-                    tracing::info!(target: log_target::JOINING, %address, "the cluster has let this node in");
+                    tracing::info!(%address, "the cluster has let this node in");
                     break;
                 }
                 Ok(Some(behind)) => format!("{address}: {behind} entries of the log are missing"),

@@ -3,10 +3,10 @@
 //! The audit trail continues across a recovery. So the new cluster has a change exactly if its trail has that entry.
 //! The writes of applications and guests have no entries, so the state counts them.
 
-use crate::audit::restored::{ACTION, OWN_DATA};
-use crate::clock::{next_round, unix_ms};
 use crate::cluster::member::Member;
 use crate::private_file;
+use baton_log::audit::restored::{ACTION, OWN_DATA};
+use baton_metrics::clock::{next_round, unix_ms};
 use consensus::Archive;
 use std::path::PathBuf;
 use std::time::Duration;

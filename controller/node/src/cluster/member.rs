@@ -1,9 +1,9 @@
 //! The context for founding a cluster, joining one, and changing this node's address.
 
-use crate::cluster::log::Log;
 use crate::cluster::named::Enrolled;
 use crate::cluster::succession::Succession;
-use crate::transport::security::Security;
+use baton_log::Log;
+use baton_transport::security::Security;
 use migration::NodeId;
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -6,7 +6,7 @@
 use crate::cluster::proposal::{Requester, propose, refused, unavailable};
 use consensus::{Admitted, Consensus, Newcomer, ProposeError};
 use migration::NodeId;
-use migration::ownership::{Life, Op, Refusal};
+use state::{Life, Op, Refusal};
 use std::time::Duration;
 use tokio::net::lookup_host;
 use tokio::time::timeout;

@@ -16,6 +16,3 @@ pub mod query;
 pub mod releases;
 mod stored_calls;
 pub mod succession;
-
-pub use baton_common::feed;
-pub(crate) use baton_common::log;

@@ -3,7 +3,6 @@
 mod streams;
 
 use super::guest_calls::GuestCalls;
-use crate::audit::{Audit, Principal};
 use crate::cluster::address_change;
 use crate::cluster::bootstrap;
 use crate::cluster::evidence::Evidence;
@@ -11,11 +10,8 @@ use crate::cluster::hosts::{decode, split};
 use crate::cluster::membership::{self, Membership};
 use crate::cluster::proposal::Requester;
 use crate::cluster::releases::{Release, Releases, Stream};
-use crate::log_target;
-use crate::metrics::Metrics;
-use crate::registry::{self, Command, HostEvent, Registry, checked_session, own_loads, own_states};
-use crate::transport::grpc::Caller;
-use crate::transport::security::Security;
+use baton_log::audit::{Audit, Principal};
+use baton_metrics::Metrics;
 use baton_pki::tls::{Identity, Roster};
 use baton_proto::admin::{
     App, AppLogs, AppState, ListAppsReply, ListAppsRequest, ReloadAppRequest, Session,
@@ -29,14 +25,17 @@ use baton_proto::peer::{
     SwitchQuestion,
 };
 use baton_proto::peer::{Busy, Digests, DigestsRequest};
+use baton_registry::{Command, HostEvent, Registry, checked_session, own_loads, own_states};
 use baton_sessions::keys::Discovery;
+use baton_transport::grpc::Caller;
+use baton_transport::security::Security;
 use consensus::{Admitted, Consensus, Newcomer};
 use migration::NodeId;
-use migration::ownership::{Level, Ownership};
-use migration::seat::{Body, HandOver};
 use network::HostRecord;
 use openflow::Dpid;
 use parking_lot::Mutex;
+use seat::{Body, HandOver};
+use state::{Level, Ownership};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, OnceLock, Weak};
@@ -258,7 +257,7 @@ impl Peers {
             return false;
         }
         if let Err(why) = self.discovery.receive(key) {
-            tracing::warn!(target: log_target::PEERS, node = key.node, %why, "dropped a key for discovery frames");
+            tracing::warn!(node = key.node, %why, "dropped a key for discovery frames");
         }
         true
     }
@@ -274,7 +273,7 @@ impl Peers {
         let Some(caller) = caller.filter(|caller| !self.roster.allows(caller, from)) else {
             return false;
         };
-        tracing::warn!(target: log_target::PEERS, %caller, %from, "dropped a message in the name of another node");
+        tracing::warn!(%caller, %from, "dropped a message in the name of another node");
         let why = format!("it was said in the name of node {from}");
         self.refuse_impostor(who, "hand-over", object(), &why);
         true
@@ -284,7 +283,7 @@ impl Peers {
         let message = match HandOver::decode(bytes) {
             Ok(message) => message,
             Err(error) => {
-                tracing::warn!(target: log_target::PEERS, %error, "dropped a message from another node");
+                tracing::warn!(%error, "dropped a message from another node");
                 return;
             }
         };
@@ -355,7 +354,7 @@ impl Peer for Inbound {
         let who = request.extensions().get::<Caller>().map(Principal::from);
         let request = request.into_inner();
         let JoinRequest { node, address, replaces, remembers, release, .. } = request.clone();
-        if node == 0 || address.len() > MAX_ADDRESS || !crate::config::is_host_port(&address) {
+        if node == 0 || address.len() > MAX_ADDRESS || !baton_config::is_host_port(&address) {
             return Err(Status::invalid_argument(
                 "a node joins with a number from 1 and HOST:PORT",
             ));
@@ -363,7 +362,7 @@ impl Peer for Inbound {
         if let Some(caller) =
             caller.as_ref().filter(|caller| !self.0.roster.allows(caller, NodeId(node)))
         {
-            tracing::warn!(target: log_target::PEERS, %caller, %node, "refused a join request in the name of another node");
+            tracing::warn!(%caller, %node, "refused a join request in the name of another node");
             let why = format!(
                 "the certificate of {caller} lets in {caller}, not node {node}; nothing has changed: use the folder of node {node}"
             );
@@ -436,14 +435,16 @@ impl Peer for Inbound {
     ) -> Result<Response<SwitchAnswer>, Status> {
         let SwitchQuestion { dpid, question } = request.into_inner();
         let dpid = dpid_of(&dpid)?;
-        self.offload(|registry| async move { registry::run_query(&registry, dpid, question).await })
-            .await
+        self.offload(|registry| async move {
+            baton_registry::run_query(&registry, dpid, question).await
+        })
+        .await
     }
 
     async fn remove_flows(&self, request: Request<FlowRemoval>) -> Result<Response<Ack>, Status> {
         let FlowRemoval { dpid, flows } = request.into_inner();
         let dpid = dpid_of(&dpid)?;
-        registry::remove(&self.0.registry, dpid, flows)
+        baton_registry::remove(&self.0.registry, dpid, flows)
             .await
             .map(|()| Response::new(Ack::default()))
     }

@@ -1,10 +1,10 @@
 //! Proposes a client's change to the log, and converts the reply to a gRPC status.
 
-use crate::audit::Principal;
-use crate::clock::unix_ms;
+use baton_log::audit::Principal;
+use baton_metrics::clock::unix_ms;
 use consensus::{Consensus, ProposeError};
 use migration::NodeId;
-use migration::ownership::{Command, Done, Kind, Op, Origin, Refusal, Reply};
+use state::{Command, Done, Kind, Op, Origin, Refusal, Reply};
 use std::error::Error;
 use std::sync::Arc;
 use tonic::Status;

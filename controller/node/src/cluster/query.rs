@@ -1,17 +1,16 @@
 //! Queries to other nodes, over their peer ports.
 
 use crate::cluster::joining::dial;
-use crate::registry::own_states;
-use crate::registry::{Registry, own_loads};
-use crate::transport::security::Security;
 use baton_proto::admin::{ListLoadsReply, RoundTrip};
 use baton_proto::peer::LoadsRequest;
 use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::{DeclaredStates, SessionRequest};
+use baton_registry::{Registry, own_loads, own_states};
+use baton_transport::security::Security;
 use consensus::Consensus;
 use migration::NodeId;
-use migration::ownership::Ownership;
 use openflow::Dpid;
+use state::Ownership;
 use std::future::ready;
 use std::time::Duration;
 use tonic::transport::Channel;

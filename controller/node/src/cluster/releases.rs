@@ -14,14 +14,13 @@
 //!
 //! A cluster whose founders all run this release then gets its forwarding mode. Any other cluster stays reactive.
 
-use crate::clock::next_round;
-use crate::cluster::log::Log;
-use crate::log_target;
+use baton_log::Log;
+use baton_metrics::clock::next_round;
 use baton_proto::peer;
 use migration::NodeId;
-use migration::ownership::{Level, Op, Ownership};
 use network::{Mode, PolicyChange};
 use parking_lot::Mutex;
+use state::{Level, Op, Ownership};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
@@ -193,13 +192,13 @@ pub(crate) async fn run(log: Log, releases: Releases) {
         let Some(next) = common(supported).filter(|next| *next > level) else { continue };
         match log.decide(Op::Raise(next)).await.map(|reply| reply.result) {
             Ok(Ok(_)) => {
-                tracing::info!(target: log_target::RELEASES, cluster_level = %next, "all members support it: the cluster's level is raised")
+                tracing::info!(cluster_level = %next, "all members support it: the cluster's level is raised")
             }
             Ok(Err(refusal)) => {
-                tracing::warn!(target: log_target::RELEASES, %refusal, "the cluster's level is not raised")
+                tracing::warn!(%refusal, "the cluster's level is not raised")
             }
             Err(error) => {
-                tracing::debug!(target: log_target::RELEASES, %error, "the cluster's level is not raised yet")
+                tracing::debug!(%error, "the cluster's level is not raised yet")
             }
         }
     }

@@ -7,8 +7,8 @@
 
 use baton_app::limits::{MAX_CLUSTER_STATE, MAX_CLUSTER_VALUE};
 use baton_proto::peer::{GuestCall, GuestResponse, HttpHeader};
-use migration::ownership::{AppWrite, Decider, Level, Ownership};
 use serde_json::Value;
+use state::{AppWrite, Decider, Level, Ownership};
 use std::ops::Bound::{Excluded, Unbounded};
 use tonic::Status;
 
@@ -131,7 +131,7 @@ fn number_of(text: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::ownership::{Command, Op};
+    use state::{Command, Op};
 
     #[test]
     fn ids_count_in_a_digest_and_times_do_not() {

@@ -3,17 +3,17 @@
 //! A node asks its own members and seeds which cluster they belong to: at its start, and while any is missing. The restored cluster
 //! calls its ancestor's addresses only once another cluster takes its switches. So a trial restore elsewhere stops nobody.
 
-use crate::clock::{next_round, unix_ms};
-use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::{joining, left_behind};
 use crate::private_file;
+use baton_log::Log;
+use baton_metrics::clock::{next_round, unix_ms};
 use baton_proto::peer::{Affiliation, GreetRequest};
 pub use consensus::write_lineage;
 use consensus::{Archive, NamedDir, StoreError};
 use migration::NodeId;
-use migration::ownership::{AlarmKind, Level, Lineage, Op, Ownership, Subject};
 use parking_lot::Mutex;
+use state::{AlarmKind, Level, Lineage, Op, Ownership, Subject};
 use std::collections::BTreeSet;
 use std::fs;
 use std::hash::{BuildHasher, RandomState};

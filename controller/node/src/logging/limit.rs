@@ -4,7 +4,6 @@
 //! DEBUG, TRACE and audit events are never limited. Each access rule has its own limit for the packets that it logs.
 
 use super::RAFT_MUTED;
-use crate::log_target;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::fmt::{self, Write};
@@ -47,7 +46,8 @@ const CALLSITE_RATE: Rate = Rate { burst: 200, every: Duration::from_secs(1) };
 const TEXT_RATE: Rate = Rate { burst: 5, every: Duration::from_secs(10) };
 /// Texts that are tracked; at this limit, idle ones are evicted.
 const MAX_TEXTS: usize = 4_096;
-const UNLIMITED: &str = "audit";
+/// The audit trail, denied packets, which have a limit of their own, and this module's own warning.
+const UNLIMITED: [&str; 3] = ["audit", "baton_sessions::denied", module_path!()];
 
 impl<S: Subscriber> Layer<S> for Limit {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
@@ -55,9 +55,7 @@ impl<S: Subscriber> Layer<S> for Limit {
         if metadata.target().starts_with("openraft") && RAFT_MUTED.load(Ordering::Relaxed) {
             return false;
         }
-        if *metadata.level() > Level::INFO
-            || [UNLIMITED, log_target::LOG_LIMIT, log_target::RULES].contains(&metadata.target())
-        {
+        if *metadata.level() > Level::INFO || UNLIMITED.contains(&metadata.target()) {
             return true;
         }
         let mut text = Text::default();
@@ -65,7 +63,6 @@ impl<S: Subscriber> Layer<S> for Limit {
         let due = self.due(metadata.callsite(), text.0.finish(), Instant::now());
         if let Some(untold @ 1..) = due {
             tracing::warn!(
-                target: log_target::LOG_LIMIT,
                 untold,
                 place = metadata.target(),
                 "messages like the next one were left out"

@@ -2,8 +2,8 @@
 
 mod limit;
 
-use crate::config::{Log, LogFormat};
 use crate::visible::{LogLines, Place};
+use baton_config::{Log, LogFormat};
 use limit::Limit;
 use std::io;
 use std::sync::OnceLock;

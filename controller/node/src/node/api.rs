@@ -1,17 +1,17 @@
 //! The interface between a node and the servers of its admin and HTTP ports.
 
-use crate::alarms::Alarms;
-use crate::audit::Audit;
-use crate::cluster::feed::Feed;
 use crate::cluster::releases::Releases;
-use crate::config::Config;
-use crate::health::Monitor;
-use crate::metrics::Metrics;
-use crate::registry::Registry;
-use crate::transport::security::Security;
+use baton_config::Config;
+use baton_log::alarms::Alarms;
+use baton_log::audit::Audit;
+use baton_log::feed::Feed;
+use baton_metrics::Metrics;
+use baton_metrics::health::Monitor;
+use baton_registry::Registry;
+use baton_transport::security::Security;
 use consensus::{Consensus, Revision, StateChange};
-use migration::ownership::Ownership;
 use platform::net;
+use state::Ownership;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -24,7 +24,7 @@ pub trait Api: Send + Sync {
     fn observe(&self, state: &Ownership, change: &StateChange, revision: Revision);
 
     /// Returns what the program adds to the node.
-    fn extensions(&self) -> crate::registry::Extensions {
+    fn extensions(&self) -> baton_registry::Extensions {
         Default::default()
     }
 
@@ -43,7 +43,6 @@ pub trait Api: Send + Sync {
     fn serve_waiting(&self, listener: TcpListener, config: &Config, metrics: Metrics) -> Serving;
 
     /// Serves an admin port that may be simulated.
-    #[doc(hidden)]
     fn serve_admin_on(
         &self,
         port: net::TcpListener,
@@ -54,7 +53,6 @@ pub trait Api: Send + Sync {
     }
 
     /// Serves an HTTP port that may be simulated.
-    #[doc(hidden)]
     fn serve_http_on(&self, port: net::TcpListener, node: Handles) -> Serving {
         on_real(port, |listener| self.serve_http(listener, node))
     }

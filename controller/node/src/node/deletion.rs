@@ -1,7 +1,7 @@
 //! Stops a node whose data is deleted while it runs.
 
 use super::RunError;
-use crate::clock::next_round;
+use baton_metrics::clock::next_round;
 use consensus::{Consensus, KeptState, SeenFiles};
 use platform::spawn_blocking;
 use std::path::{Path, PathBuf};

@@ -2,9 +2,9 @@
 
 use super::api::on_real;
 use super::{Api, RunError, bind, service};
-use crate::config::Config;
 use crate::disk::{Shortage, has_space};
-use crate::metrics::Metrics;
+use baton_config::Config;
+use baton_metrics::Metrics;
 use tonic::codegen::StdError;
 
 /// Waits for enough free space in the data directory; returns false if `stop` resolves first.

@@ -10,29 +10,19 @@ mod service;
 mod shutdown;
 mod traces;
 
-use crate::alarms::{self, Alarms};
-use crate::audit::{self, Audit};
 use crate::backup;
 use crate::balancing;
-use crate::clock::Clock;
 use crate::cluster::address_change;
 use crate::cluster::bootstrap;
-use crate::cluster::feed::{self, Feed};
 use crate::cluster::guest_calls::GuestCalls;
 use crate::cluster::joining::{self, Join};
-use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::named::{Enrolments, invite_seeds, removal, update_roster};
 use crate::cluster::peers::Peers;
 use crate::cluster::releases::{self, Releases};
 use crate::cluster::succession::{self, Replaced, Succession};
-use crate::config::{Config, Port};
 use crate::disk::{self, Shortage};
-use crate::health::Monitor;
-use crate::log_target;
 use crate::logging;
-use crate::metrics::Metrics;
-use crate::registry::{Apps, Registry};
 use crate::tasks::failures::{self, Leader};
 use crate::tasks::load;
 use crate::tasks::presence::{self, Reporter};
@@ -40,25 +30,34 @@ use crate::tasks::{
     drain, expiry, groups, hosts, leader_clock, other_cluster, reach, replicas, routes, suspicion,
     timeouts, topology,
 };
-use crate::transport::grpc;
-use crate::transport::listener::{self, Bounds, Listener};
-use crate::transport::security::Security;
 pub use api::{Api, Handles, Serving};
+use baton_config::{Config, Port};
+use baton_log::Log;
+use baton_log::alarms::{self, Alarms};
+use baton_log::audit::{self, Audit};
+use baton_log::feed::{self, Feed};
+use baton_metrics::Metrics;
+use baton_metrics::clock::Clock;
+use baton_metrics::health::Monitor;
 use baton_pki::tls::MaterialError;
+use baton_registry::{Apps, Registry};
 use baton_sessions::admission;
 use baton_sessions::guest::{self, Versions};
 use baton_sessions::keys::Discovery;
 use baton_sessions::links::{self, Links};
 use baton_sessions::{Advances, Budget, Load, MigrationSlots};
+use baton_transport::grpc;
+use baton_transport::listener::{self, Bounds, Listener};
+use baton_transport::security::Security;
 use consensus::{Consensus, Failed, Observer, Revision, StateChange, Tasks};
 use migration::NodeId;
-use migration::ownership::{AlarmKind, Ownership};
 use network::Mode;
 use platform::Signal;
 use platform::net::TcpListener;
 pub use recovery::{Recovery, RecoveryError};
 pub use reload::Source;
 use service::State;
+use state::{AlarmKind, Ownership};
 use std::fmt;
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -297,7 +296,7 @@ async fn serve(
             alarms.of_nodes(AlarmKind::NameInUse),
         ));
     let peer_server = grpc::server(MAX_PEER_STREAMS)
-        .add_routes(crate::memory::streams::limit(routes))
+        .add_routes(baton_transport::memory::streams::limit(routes))
         .serve_with_incoming(others);
     servers.spawn_on(named(&tasks, "the peer server", peer_server), &threads.log);
     let admin_server = api.serve_admin_on(admin_listener, handles.clone(), stopping);
@@ -477,7 +476,7 @@ async fn serve(
         }
     }));
     let mut address_change = tasks.spawn("address change", address_change::run(member.clone()));
-    tracing::info!(target: log_target::NODE, node = %id, openflow = %config.listen.openflow, admin = %config.listen.admin, packet_memory_bytes, "serving");
+    tracing::info!(node = %id, openflow = %config.listen.openflow, admin = %config.listen.admin, packet_memory_bytes, "serving");
     service::notify(State::Ready);
 
     let data_dir = config.data_dir.clone();
@@ -493,7 +492,7 @@ async fn serve(
     ));
     let mut end = tokio::select! {
         () = signals.next() => {
-            tracing::info!(target: log_target::NODE, "stopping; a second signal stops at once");
+            tracing::info!("stopping; a second signal stops at once");
             service::notify(State::Stopping);
             let mut end = Ok(());
             tokio::select! {
@@ -501,10 +500,10 @@ async fn serve(
                     shutdown::run(&log, &monitor, config.timing.drain).await;
                     audit::close(&audit, &consensus).await;
                 } => {}
-                () = signals.next() => tracing::warn!(target: log_target::NODE, "stopping at once"),
+                () = signals.next() => tracing::warn!("stopping at once"),
                 reason = consensus.failed() => match reason {
                     Failed::Panicked(why) => end = Err(RunError::Panicked(why)),
-                    _ => tracing::error!(target: log_target::NODE, %reason, "the log has failed"),
+                    _ => tracing::error!(%reason, "the log has failed"),
                 },
             }
             end
@@ -692,8 +691,8 @@ impl StopSignals {
     async fn next(&mut self) {
         let [terminate, interrupt] = &mut self.0;
         tokio::select! {
-            () = terminate.received() => tracing::info!(target: log_target::NODE, "SIGTERM"),
-            () = interrupt.received() => tracing::info!(target: log_target::NODE, "SIGINT"),
+            () = terminate.received() => tracing::info!("SIGTERM"),
+            () = interrupt.received() => tracing::info!("SIGINT"),
         }
     }
 }

@@ -4,15 +4,14 @@ use super::{
     MAX_PEER_CONNECTIONS, MAX_PEER_STREAMS, RunError, Threads, not_started, service, traces,
 };
 use crate::cluster::named::{Enrolled, Search};
-use crate::config::{ByName, Config, Port};
-use crate::log_target;
-use crate::metrics::Metrics;
-use crate::transport::grpc;
-use crate::transport::listener::{Bounds, Listener};
-use crate::transport::security::Security;
+use baton_config::{ByName, Config, Port};
+use baton_metrics::Metrics;
+use baton_transport::grpc;
+use baton_transport::listener::{Bounds, Listener};
+use baton_transport::security::Security;
 use consensus::{Founder, NamedDir};
-use migration::ownership::Naming;
 use platform::net::TcpListener;
+use state::Naming;
 use std::future::pending;
 
 /// Reads the node's number from its disk, or else founds a cluster or asks one. It serves `peer` meanwhile.
@@ -46,7 +45,7 @@ pub(super) async fn obtain(
     let search = Search::new(Founder { naming, address }, security.clone());
     // Only a server with a signal closes its connections when it is dropped.
     let server = grpc::server(MAX_PEER_STREAMS)
-        .add_routes(crate::memory::streams::limit(search.routes()))
+        .add_routes(baton_transport::memory::streams::limit(search.routes()))
         .serve_with_incoming_shutdown(others, pending());
     // Otherwise the service manager's start timeout would expire.
     service::notify(service::State::Ready);
@@ -57,6 +56,6 @@ pub(super) async fn obtain(
     };
     dir.assign(enrolled.node, cluster, enrolled.founders.clone())
         .map_err(|error| not_started(config, error))?;
-    tracing::info!(target: log_target::JOINING, name, node = %enrolled.node, "this node has its number");
+    tracing::info!(name, node = %enrolled.node, "this node has its number");
     Ok(enrolled)
 }

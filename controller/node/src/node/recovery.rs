@@ -4,16 +4,16 @@
 //! directory, and starts again once the new data is in place. A stopped node may start much later, so it repeats the checks.
 
 use super::{RunError, consensus_config};
-use crate::audit::restored::{Recheck, Restored};
-use crate::clock::{next_round, unix_ms};
 use crate::cluster::{joining, succession};
-use crate::config::Config;
 use crate::private_file;
-use crate::transport::security::Security;
+use baton_config::Config;
+use baton_log::audit::restored::{Recheck, Restored};
+use baton_metrics::clock::{next_round, unix_ms};
 use baton_proto::peer::{Affiliation, GreetRequest};
+use baton_transport::security::Security;
 use consensus::{Archive, IdentityError, Origin, Replacement, StartError};
 use migration::NodeId;
-use migration::ownership::{Command, Level, Lineage, Naming, Op, Ownership, Refusal};
+use state::{Command, Level, Lineage, Naming, Op, Ownership, Refusal};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};

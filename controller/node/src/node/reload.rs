@@ -1,11 +1,10 @@
 //! Reloads the certificates and the log level on SIGHUP, and the certificates also when they change.
 
 use super::service::{self, State};
-use crate::clock::next_round;
-use crate::config::{Config, File};
-use crate::log_target;
 use crate::logging;
-use crate::transport::security::Security;
+use baton_config::{Config, File};
+use baton_metrics::clock::next_round;
+use baton_transport::security::Security;
 use platform::spawn_blocking;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -26,7 +25,7 @@ pub(super) async fn on_hangup(security: Security, source: Option<Source>) {
     let mut hangups = platform::Signal::new(SignalKind::hangup());
     loop {
         hangups.received().await;
-        tracing::info!(target: log_target::RELOAD, "SIGHUP: reading the certificates and the configuration again");
+        tracing::info!("SIGHUP: reading the certificates and the configuration again");
         service::notify(State::Reloading);
         // A failed reload logs its error and keeps the current certificates.
         let _ = security.reload();
@@ -58,16 +57,15 @@ fn reload(source: &Source) {
     let (file, config) = match Config::load_to_join(&source.path) {
         Ok(read) => read,
         Err(error) => {
-            return tracing::error!(target: log_target::RELOAD, %error, "the configuration cannot be used: nothing of it has changed");
+            return tracing::error!(%error, "the configuration cannot be used: nothing of it has changed");
         }
     };
     logging::set(&config.log.level);
-    tracing::info!(target: log_target::RELOAD, log_level = file.log.level, "the level of the log is read again");
+    tracing::info!(log_level = file.log.level, "the level of the log is read again");
     let keys = changed(&source.file, &file);
     if !keys.is_empty() {
         let keys = keys.join(", ");
         tracing::warn!(
-            target: log_target::RELOAD,
             keys,
             "these have changed in the configuration, and need a restart of the node"
         );

@@ -2,7 +2,6 @@
 //!
 //! The crate sd-notify cannot reach an abstract socket.
 
-use crate::log_target;
 use std::env;
 use std::ffi::OsStr;
 use std::io;
@@ -23,7 +22,7 @@ pub(super) enum State {
 pub(super) fn notify(state: State) {
     let Some(socket) = env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = send(state, &socket) {
-        tracing::warn!(target: log_target::SERVICE, %error, ?socket, ?state, "cannot notify the service manager");
+        tracing::warn!(%error, ?socket, ?state, "cannot notify the service manager");
     }
 }
 

@@ -6,12 +6,11 @@
 //! 4. It records in the log that it leaves, so that failure detection is not needed.
 //! 5. It waits until its vote has moved, so that the next node can stop at once.
 
-use crate::clock::millis;
-use crate::cluster::log::Log;
-use crate::health::Monitor;
-use crate::log_target;
+use baton_log::Log;
+use baton_metrics::clock::millis;
+use baton_metrics::health::Monitor;
 use consensus::ProposeError;
-use migration::ownership::{DrainOrder, Op, Ownership};
+use state::{DrainOrder, Op, Ownership};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -40,14 +39,14 @@ pub(crate) async fn run(log: &Log, monitor: &Monitor, within: Duration) {
     let limit = LEAVE_TIMEOUT + 2 * log.consensus.worst_delays().commit();
     match timeout(limit, until_known(|| log.propose(Op::Leave { node: log.id, boot }))).await {
         Ok(Ok(_)) => {
-            tracing::info!(target: log_target::DEPARTURE, "the cluster knows that this node leaves");
+            tracing::info!("the cluster knows that this node leaves");
             let _ = timeout(limit, log.consensus.vote_moved()).await;
         }
         Ok(Err(error)) => {
-            tracing::warn!(target: log_target::DEPARTURE, %error, "the shutdown may not be in the log: the cluster has to detect it")
+            tracing::warn!(%error, "the shutdown may not be in the log: the cluster has to detect it")
         }
         Err(_) => {
-            tracing::warn!(target: log_target::DEPARTURE, "the shutdown may not be in the log: the cluster has to detect it")
+            tracing::warn!("the shutdown may not be in the log: the cluster has to detect it")
         }
     }
 }
@@ -61,7 +60,7 @@ async fn wait_for_takers(log: &Log, monitor: &Monitor) {
         awaited.any(|dpid| stuck.binary_search(&dpid).is_ok())
     };
     if log.consensus.read(is_expected) {
-        tracing::info!(target: log_target::DEPARTURE, "waiting for switches to connect to a restarted node");
+        tracing::info!("waiting for switches to connect to a restarted node");
         wait_while(log, || log.consensus.read(is_expected)).await;
     }
 }
@@ -76,14 +75,13 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
     }
     if !can_move && !decides {
         tracing::warn!(
-            target: log_target::DEPARTURE,
             serves,
             "no other node could take the switches of this one: they are left alone"
         );
         return;
     }
     if !log.lease.is_valid() {
-        tracing::warn!(target: log_target::DEPARTURE, serves, "out of contact with the majority: switches cannot be handed over");
+        tracing::warn!(serves, "out of contact with the majority: switches cannot be handed over");
         return;
     }
     let deadline = Instant::now() + limit;
@@ -94,11 +92,11 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
     };
     let boot = log.boot();
     let drain = Op::Drain { node: log.id, order, leaves: Some(boot) };
-    tracing::info!(target: log_target::DEPARTURE, serves, ?limit, "handing switches over");
+    tracing::info!(serves, ?limit, "handing switches over");
     match timeout_at(deadline, until_known(|| log.propose(drain.clone()))).await {
         Ok(Ok(reply)) if reply.result.is_ok() => {}
         refused => {
-            tracing::warn!(target: log_target::DEPARTURE, ?refused, "switches cannot be handed over");
+            tracing::warn!(?refused, "switches cannot be handed over");
             return;
         }
     }
@@ -106,10 +104,10 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
     let _ = timeout_at(deadline, wait_while(log, drains)).await;
     match drain_status(log) {
         (0, _) => {
-            tracing::info!(target: log_target::DEPARTURE, "every switch has another controller")
+            tracing::info!("every switch has another controller")
         }
         (left, _) => {
-            tracing::warn!(target: log_target::DEPARTURE, left, "switches are left behind")
+            tracing::warn!(left, "switches are left behind")
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Traces of an earlier cluster, which keep an empty node from founding a new one until an operator has decided.
 
 use crate::backup;
-use crate::config::Config;
+use baton_config::Config;
 use std::collections::BTreeSet;
 
 /// Returns what an empty node asks its operator, if it finds backups or data of a cluster that is not abandoned.

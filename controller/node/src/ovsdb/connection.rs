@@ -1,11 +1,10 @@
 //! The task of one OVSDB connection.
 
 use super::pool::Pool;
-use crate::log_target;
-use crate::memory::Reservation;
-use crate::transport::listener::{Connection, Eviction, Refused, Transport};
 use baton_pki::tls::Identity;
 use baton_proto::admin::{Bridge, Remedy};
+use baton_transport::listener::{Connection, Eviction, Refused, Transport};
+use baton_transport::memory::Reservation;
 use ovsdb::{Client, Cluster, Event, Finding, Plan};
 use prost::Message;
 use std::convert::Infallible;
@@ -49,7 +48,7 @@ pub(super) async fn run(
     match eviction.or(serving).await {
         Err(why) | Ok(Err(End::Refused(why))) => task.connection.refuse(&why),
         Ok(Err(end)) if task.is_up => {
-            tracing::info!(target: log_target::OVSDB, peer = %task.connection.address(), reason = %end, "OVSDB connection ended");
+            tracing::info!(peer = %task.connection.address(), reason = %end, "OVSDB connection ended");
         }
         Ok(Err(End::Closed)) => task.connection.refuse(&Refused::Gone),
         Ok(Err(end)) => task.connection.refuse(&Refused::Greeting(format!("OVSDB: {end}"))),
@@ -144,19 +143,19 @@ impl Task {
                 Event::Changed => {
                     self.connection.admit()?;
                     if !std::mem::replace(&mut self.is_up, true) {
-                        tracing::info!(target: log_target::OVSDB, %peer, "OVSDB connection opened");
+                        tracing::info!(%peer, "OVSDB connection opened");
                     }
                     self.review_soon();
                 }
                 Event::Committed => {
-                    tracing::info!(target: log_target::OVSDB, %peer, changes, "changed the switch's database");
+                    tracing::info!(%peer, changes, "changed the switch's database");
                 }
                 Event::Outdated => {
-                    tracing::debug!(target: log_target::OVSDB, %peer, changes, "another writer was first");
+                    tracing::debug!(%peer, changes, "another writer was first");
                 }
                 Event::Refused(why) => {
                     if self.refusal.is_none() {
-                        tracing::warn!(target: log_target::OVSDB, %peer, changes, why, "the switch refuses a change of its database; nothing has changed");
+                        tracing::warn!(%peer, changes, why, "the switch refuses a change of its database; nothing has changed");
                     }
                     self.refusal = Some(why);
                 }

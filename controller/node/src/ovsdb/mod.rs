@@ -5,10 +5,10 @@
 mod connection;
 mod pool;
 
-use crate::config::{Config, Ovsdb, Port};
-use crate::registry::Registry;
-use crate::transport::listener::{self, Bounds, Connection, Eviction, Listener};
+use baton_config::{Config, Ovsdb, Port};
+use baton_registry::Registry;
 use baton_sessions::Dependencies;
+use baton_transport::listener::{self, Bounds, Connection, Eviction, Listener};
 use ovsdb::Settings;
 use platform::net::TcpListener;
 use pool::Pool;

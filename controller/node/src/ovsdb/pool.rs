@@ -1,14 +1,14 @@
 //! The cluster's nodes, as all OVSDB connections of this node see them.
 
-use crate::clock::next_round;
 use crate::cluster::query::{Peer, ask_each, peer_of};
+use baton_metrics::clock::next_round;
 use baton_pki::tls::Identity;
 use baton_proto::peer::{OvsdbReply, OvsdbRequest};
 use baton_sessions::Dependencies;
 use migration::NodeId;
-use migration::ownership::{Level, Ownership};
 use openflow::Dpid;
 use ovsdb::{Address, Cluster, Database, Sessions, Settings};
+use state::{Level, Ownership};
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;

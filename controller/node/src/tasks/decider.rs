@@ -1,10 +1,10 @@
 //! Makes this node's guest the one that decides for all switches, when no other guest does that.
 
 use crate::cluster::guest_calls::GuestCalls;
-use crate::cluster::log::Log;
-use crate::registry::Registry;
+use baton_log::Log;
+use baton_registry::Registry;
 use migration::NodeId;
-use migration::ownership::{Decider, Level, NodeState, Ownership};
+use state::{Decider, Level, NodeState, Ownership};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};

@@ -5,15 +5,12 @@
 
 use super::moves::{self, MOVE_TIMEOUT};
 use crate::balancing::DrainTargets;
-use crate::cluster::log::Log;
 use crate::cluster::member::Member;
-use crate::log_target;
-use crate::registry::Registry;
-use migration::ownership::{
-    Drain, DrainId, GroupMove, Motive, Occasion, Op, Ownership, Protocol, State,
-};
-use migration::{MigrationId, NodeId};
+use baton_log::Log;
+use baton_registry::Registry;
+use migration::{MigrationId, NodeId, Protocol, State};
 use openflow::Dpid;
+use state::{Drain, DrainId, GroupMove, Motive, Occasion, Op, Ownership};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -220,7 +217,7 @@ async fn apply(log: &Log, drains: &mut BTreeMap<DrainId, Progress>, action: Acti
         }
         Action::End { node: drained, drain } => {
             let result = log.decide(Op::EndDrain { node: drained, id: drain }).await;
-            tracing::info!(target: log_target::DRAIN, node = %drained, %drain, ?result, "a drain is over");
+            tracing::info!(node = %drained, %drain, ?result, "a drain is over");
         }
     }
 }

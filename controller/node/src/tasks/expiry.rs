@@ -1,12 +1,12 @@
 //! Raises an alarm for each certificate that expires soon, until it is replaced.
 
-use crate::alarms::Alarms;
-use crate::clock::{moment, next_round, unix_ms};
-use crate::registry::Registry;
-use crate::transport::security::Security;
+use baton_log::alarms::Alarms;
+use baton_metrics::clock::{moment, next_round, unix_ms};
 use baton_pki::certificate::CertificateInfo;
 use baton_pki::issuer::{Authority, Subject};
-use migration::ownership::{AlarmKind, Subject as About};
+use baton_registry::Registry;
+use baton_transport::security::Security;
+use state::{AlarmKind, Subject as About};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

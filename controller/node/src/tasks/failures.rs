@@ -1,4 +1,4 @@
-//! The leader's rounds: it declares the nodes dead that [`migration::detector`] names, assigns orphaned switches, and aborts overdue migrations.
+//! The leader's rounds: it declares the nodes dead that [`state::detector`] names, assigns orphaned switches, and aborts overdue migrations.
 //!
 //! An old owner must stop writing before a new one starts. On the monotonic clock, a lease ends at most `lease` after its last
 //! grant, and a node is declared dead no earlier than `detect` after that grant. A new leader learns the minimum age of earlier
@@ -6,18 +6,17 @@
 //! contact it. For the same reason, a decision is void once its leader is deposed, and a node about to be declared dead gets no
 //! lease.
 
-use crate::clock::Clock;
-use crate::cluster::log::Log;
 use crate::cluster::peers::Peers;
-use crate::config::Timing;
-use crate::log_target;
-use crate::metrics::Metrics;
-use crate::registry::Registry;
+use baton_config::Timing;
+use baton_log::Log;
+use baton_metrics::Metrics;
+use baton_metrics::clock::Clock;
+use baton_registry::Registry;
 use consensus::{StateChange, Status};
-use migration::detector::{Round, Thread};
-use migration::ownership::{AbortReason, LeaseTiming, Level, NodeId, Op, Ownership, State};
-use migration::{MigrationId, Token};
+use migration::{AbortReason, MigrationId, NodeId, State, Token};
 use openflow::Dpid;
+use state::detector::{Round, Thread};
+use state::{LeaseTiming, Level, Op, Ownership};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -149,16 +148,16 @@ fn nodes_down(leader: &Leader, state: &Ownership, nodes: Vec<(NodeId, u64)>) -> 
 
 /// Proposes `op` as the leader; returns `None` if the outcome is unknown.
 async fn decide(log: &Log, op: Op) -> Option<()> {
-    tracing::info!(target: log_target::FAILURES, ?op, "the leader decides");
+    tracing::info!(?op, "the leader decides");
     match log.decide(op).await {
         Ok(reply) => {
             if let Err(refusal) = reply.result {
-                tracing::debug!(target: log_target::FAILURES, %refusal, "the decision is stale");
+                tracing::debug!(%refusal, "the decision is stale");
             }
             Some(())
         }
         Err(error) => {
-            tracing::warn!(target: log_target::FAILURES, %error, "the leader could not decide");
+            tracing::warn!(%error, "the leader could not decide");
             (!error.outcome_unknown()).then_some(())
         }
     }

@@ -1,9 +1,8 @@
 //! Runs group migrations on the leader.
 
 use super::moves::{self, MOVE_TIMEOUT};
-use crate::cluster::log::Log;
-use crate::log_target;
-use migration::ownership::{GroupId, GroupTask, Note, Op};
+use baton_log::Log;
+use state::{GroupId, GroupTask, Note, Op};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -53,9 +52,9 @@ async fn apply(log: &Log, id: GroupId, note: &Note, task: GroupTask) {
             moves::open(log, &note.actor, moves, MOVE_TIMEOUT).await;
         }
         GroupTask::Enter(stage, trouble) => {
-            tracing::info!(target: log_target::GROUPS, group = %id, stage = stage.name(), trouble, "a group migration enters another stage");
+            tracing::info!(group = %id, stage = stage.name(), trouble, "a group migration enters another stage");
             if let Err(error) = log.decide(Op::AdvanceGroup { id, stage, trouble }).await {
-                tracing::warn!(target: log_target::GROUPS, %error, "the stage of a group migration is not in the log yet");
+                tracing::warn!(%error, "the stage of a group migration is not in the log yet");
             }
         }
     }

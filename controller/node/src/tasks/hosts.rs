@@ -1,9 +1,9 @@
 //! Maintains the host directory from the updates of sessions and other nodes, and forwards local changes.
 
-use crate::clock::Clock;
-use crate::cluster::log::Log;
 use crate::cluster::peers::Peers;
-use crate::registry::{HostEvent, Registry};
+use baton_log::Log;
+use baton_metrics::clock::Clock;
+use baton_registry::{HostEvent, Registry};
 use network::{Directory, HostRecord, Merged, Station};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 
 use crate::cluster::joining::dial;
 use crate::cluster::member::Member;
-use crate::registry::{LeaderClock, Reading, Registry};
 use baton_proto::peer::StandingRequest;
+use baton_registry::{LeaderClock, Reading, Registry};
 use migration::NodeId;
 use std::sync::Arc;
 use std::time::Duration;

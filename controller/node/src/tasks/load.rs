@@ -1,15 +1,15 @@
 //! Measures this node's packet-in load, backlog and stalls, and tells the other nodes.
 
 use super::overload::Overload;
-use crate::alarms::Alarms;
-use crate::clock::{aligned, millis};
 use crate::cluster::peers::Peers;
-use crate::registry::Registry;
+use baton_log::alarms::Alarms;
+use baton_metrics::clock::{aligned, millis};
 use baton_proto::peer::Busy;
+use baton_registry::Registry;
 use baton_sessions::Load;
 use migration::NodeId;
-use migration::detector::Thread;
-use migration::ownership::{AlarmKind, Subject};
+use state::detector::Thread;
+use state::{AlarmKind, Subject};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};

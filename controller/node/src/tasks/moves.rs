@@ -1,11 +1,10 @@
 //! Migrations that the leader of the log opens, for drains and groups.
 
-use crate::clock::millis;
-use crate::cluster::log::Log;
-use crate::log_target;
+use baton_log::Log;
+use baton_metrics::clock::millis;
 use consensus::MAX_COMMAND_BYTES;
-use migration::MigrationId;
-use migration::ownership::{Done, GroupMove, Level, MoveRequest, Op, Ownership};
+use migration::{MigrationId, MoveRequest};
+use state::{Done, GroupMove, Level, Op, Ownership};
 use std::time::Duration;
 
 /// Time limit of one move, up to its commit.
@@ -50,10 +49,10 @@ pub(super) async fn open(
             Ok(Ok(Done::Opened(id))) => opened.push(id),
             Ok(Ok(Done::OpenedEach(ids))) => opened.extend(ids),
             Ok(other) => {
-                tracing::debug!(target: log_target::MOVES, ?other, "a planned move is stale")
+                tracing::debug!(?other, "a planned move is stale")
             }
             Err(error) => {
-                tracing::warn!(target: log_target::MOVES, %error, "the leader could not open a migration")
+                tracing::warn!(%error, "the leader could not open a migration")
             }
         }
     }

@@ -1,9 +1,9 @@
 //! Raises an alarm while nodes of another cluster take this node for one of their members.
 
-use crate::alarms::Alarms;
-use crate::clock::next_round;
-use crate::cluster::log::Log;
-use migration::ownership::{AlarmKind, Subject};
+use baton_log::Log;
+use baton_log::alarms::Alarms;
+use baton_metrics::clock::next_round;
+use state::{AlarmKind, Subject};
 use std::time::Duration;
 
 pub(crate) async fn run(log: Log, alarms: Alarms) {

@@ -1,9 +1,9 @@
 //! The leader's alarms about links that have failed, and about a network that is split.
 
-use crate::alarms::Alarms;
-use crate::cluster::log::Log;
-use crate::config::Named;
-use migration::ownership::{AlarmKind, Ownership, Subject};
+use baton_config::Named;
+use baton_log::Log;
+use baton_log::alarms::Alarms;
+use state::{AlarmKind, Ownership, Subject};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::sleep;

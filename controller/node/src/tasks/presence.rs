@@ -2,18 +2,17 @@
 //!
 //! A node that receives no log entries proposes nothing, because it would repeat the proposal for ever.
 
-use crate::clock::next_round;
-use crate::cluster::feed::Feed;
 use crate::cluster::joining;
-use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::peers::Peers;
-use crate::log_target;
-use crate::registry::{Command, Registry};
+use baton_log::Log;
+use baton_log::feed::Feed;
+use baton_metrics::clock::next_round;
+use baton_registry::{Command, Registry};
 use consensus::StateChange;
 use migration::NodeId;
-use migration::ownership::{Addresses, Done, Op, Refusal, Reply, Sighting};
 use openflow::Dpid;
+use state::{Addresses, Done, Op, Refusal, Reply, Sighting};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +35,7 @@ pub(crate) struct Reporter {
     pub(crate) registry: Arc<Registry>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) addresses: Addresses,
-    pub(crate) profile: migration::ownership::Profile,
+    pub(crate) profile: state::Profile,
     /// How long a lost session may take to come back.
     pub(crate) grace: Duration,
 }
@@ -142,12 +141,12 @@ async fn register_if_needed(reporter: &Reporter, registration: &mut Registration
         }
         // The cluster has declared this incarnation dead: register a new one, without sessions.
         Some((known, false)) if known == boot => {
-            tracing::warn!(target: log_target::PRESENCE, "the cluster took this node for dead: it registers again");
+            tracing::warn!("the cluster took this node for dead: it registers again");
             log.next_incarnation();
             registration.seen = false;
         }
         Some((other, _)) if registration.seen => {
-            tracing::warn!(target: log_target::PRESENCE, other, "another process has registered as this node");
+            tracing::warn!(other, "another process has registered as this node");
             if registration.yields_to(boot, other) {
                 return Presence::Rejected(duplicate_error(log.id));
             }
@@ -160,7 +159,7 @@ async fn register_if_needed(reporter: &Reporter, registration: &mut Registration
     let op = Op::Register { node: log.id, boot, addresses };
     match log.propose(op).await {
         Ok(reply) if reply.result == Ok(Done::Applied) => {
-            tracing::info!(target: log_target::PRESENCE, boot, "registered with the cluster");
+            tracing::info!(boot, "registered with the cluster");
             (registration.acknowledged, registration.seen) = (Some(boot), false);
             Presence::Known
         }
@@ -168,11 +167,11 @@ async fn register_if_needed(reporter: &Reporter, registration: &mut Registration
             Presence::Rejected(refusal.to_string())
         }
         Ok(reply) => {
-            tracing::warn!(target: log_target::PRESENCE, ?reply, "registration refused");
+            tracing::warn!(?reply, "registration refused");
             Presence::Unknown
         }
         Err(error) => {
-            tracing::debug!(target: log_target::PRESENCE, %error, "not registered yet");
+            tracing::debug!(%error, "not registered yet");
             Presence::Unknown
         }
     }
@@ -203,11 +202,11 @@ async fn announce(reporter: &Reporter, dirty: &mut DirtySwitches) {
             }
         }
         Ok(Reply { result: Err(Refusal::Full), .. }) => {
-            tracing::error!(target: log_target::PRESENCE, "the cluster holds its maximum of switches: a new one is not served");
+            tracing::error!("the cluster holds its maximum of switches: a new one is not served");
         }
         Ok(_) => {}
         Err(error) => {
-            tracing::debug!(target: log_target::PRESENCE, %error, "sessions are not in the log yet")
+            tracing::debug!(%error, "sessions are not in the log yet")
         }
     }
 }

@@ -1,10 +1,10 @@
 //! Tells the log this node's settings that must be the same at all, and keeps the node from switches while it lacks a guard.
 
-use crate::cluster::log::Log;
-use crate::config::Config;
-use crate::registry::Registry;
-use migration::apps::chain::Presence;
-use migration::ownership::{Level, Op, Profile};
+use baton_config::Config;
+use baton_log::Log;
+use baton_registry::Registry;
+use seat::apps::chain::Presence;
+use state::{Level, Op, Profile};
 use std::collections::BTreeMap;
 
 /// Returns the profile of a configuration. Only its applications know whether they are guards.

@@ -2,13 +2,13 @@
 //!
 //! The leader reports the members that it cannot reach. Such a member never receives that alarm, so it raises its own.
 
-use crate::alarms::Alarms;
-use crate::clock::next_round;
-use crate::cluster::log::Log;
 use crate::cluster::releases::Releases;
+use baton_log::Log;
+use baton_log::alarms::Alarms;
+use baton_metrics::clock::next_round;
 use consensus::Status;
 use migration::NodeId;
-use migration::ownership::{AlarmKind, Life, Subject};
+use state::{AlarmKind, Life, Subject};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 

@@ -3,17 +3,17 @@
 //! The nodes that are up form a ring by their numbers, and each compares itself with the next. So a node that differs from all
 //! others is named in two alarms. Nothing is computed or sent while the log stays at an entry that was compared.
 
-use crate::alarms::Alarms;
-use crate::clock::next_round;
 use crate::cluster::joining::dial;
 use crate::cluster::left_behind;
 use crate::cluster::member::Member;
-use crate::registry::Registry;
+use baton_log::alarms::Alarms;
+use baton_metrics::clock::next_round;
 use baton_proto::peer::DigestsRequest;
+use baton_registry::Registry;
 use consensus::{Consensus, Tasks};
 use migration::NodeId;
-use migration::ownership::{AlarmKind, Level, Ownership, Subject};
 use platform::spawn_blocking;
+use state::{AlarmKind, Level, Ownership, Subject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,10 +1,10 @@
 //! The leader's alarm about the routers of static routes that do not answer.
 
-use crate::alarms::Alarms;
-use crate::cluster::log::Log;
-use crate::registry::Registry;
-use migration::ownership::{AlarmKind, Subject};
+use baton_log::Log;
+use baton_log::alarms::Alarms;
+use baton_registry::Registry;
 use network::{Directory, Routing};
+use state::{AlarmKind, Subject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,13 +1,13 @@
 //! Routes connections whenever links, hosts or VLANs change. Runs on the leader.
 
-use crate::cluster::log::Log;
-use crate::config::FlowTables;
-use crate::registry::Registry;
+use baton_config::FlowTables;
+use baton_log::Log;
+use baton_registry::Registry;
 use consensus::Consensus;
-use migration::ownership::{Connection, Op, Protection};
 use network::connection::{Detours, Map, NoRoute, Route};
 use network::declared::cookie;
 use network::{Directory, Names, Topology};
+use state::{Connection, Op, Protection};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;

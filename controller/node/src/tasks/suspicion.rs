@@ -1,12 +1,11 @@
 //! Take-overs on [suspicion](Suspicion): proposes them, and keeps new sessions from undoing them.
 
-use crate::cluster::log::Log;
 use crate::cluster::peers::Peers;
-use crate::log_target;
-use crate::metrics::Metrics;
-use crate::registry::Registry;
+use baton_log::Log;
+use baton_metrics::Metrics;
+use baton_registry::Registry;
 use migration::NodeId;
-use migration::ownership::{Level, Op, Ownership, Suspicion};
+use state::{Level, Op, Ownership, Suspicion};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -51,7 +50,11 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, peers: Arc<Peers>, me
             && let Ok(Ok(reply)) = timeout(detection, log.propose(Op::Suspect(suspicion))).await
             && !reply.touched.is_empty()
         {
-            tracing::warn!(target: log_target::FAILURES, ?nodes, switches, "nodes refuse connections: standbys take their switches");
+            tracing::warn!(
+                ?nodes,
+                switches,
+                "nodes refuse connections: standbys take their switches"
+            );
             metrics.suspected();
         }
         // A migration to a suspect may end, and another node's report may choose one.

@@ -1,10 +1,10 @@
 //! Withdraws declared flows whose hard timeout is over, whether their switch is connected or not. Runs on the leader.
 
-use crate::clock::unix_ms;
-use crate::cluster::log::Log;
+use baton_log::Log;
+use baton_metrics::clock::unix_ms;
 use consensus::StateChange;
-use migration::ownership::{Declarations, Op};
 use openflow::Dpid;
+use state::{Declarations, Op};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::task::JoinSet;

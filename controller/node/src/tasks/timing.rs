@@ -1,10 +1,10 @@
 //! Raises an alarm if this node's timing is too tight for the round trips, and cannot follow them.
 
-use crate::alarms::Alarms;
-use crate::clock::next_round;
-use crate::cluster::log::Log;
+use baton_log::Log;
+use baton_log::alarms::Alarms;
+use baton_metrics::clock::next_round;
 use consensus::{Fixed, Timing};
-use migration::ownership::{AlarmKind, LeaseTiming, Level, Ownership, Subject};
+use state::{AlarmKind, LeaseTiming, Level, Ownership, Subject};
 use std::time::Duration;
 
 /// Raises and clears the alarm.
@@ -69,8 +69,8 @@ const LEVEL_CHECKS: u32 = 10;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
     use crate::node::consensus_config;
+    use baton_config::Config;
 
     const ALL: Fixed = Fixed { leases: true, elections: true };
     const FAR: Duration = Duration::from_millis(300);
@@ -88,7 +88,7 @@ mod tests {
     fn the_values_to_set_are_accepted_and_end_the_alarm() {
         for round_trip in (54..2_000).step_by(7).map(Duration::from_millis) {
             let text = too_tight(&Timing::default(), ALL, Level::THIRD, round_trip).unwrap();
-            assert!(text.len() <= migration::ownership::MAX_ALARM_TEXT, "{text}");
+            assert!(text.len() <= state::MAX_ALARM_TEXT, "{text}");
             let values = text.split("; set ").nth(1).unwrap().split(" in [").next().unwrap();
             let file = format!("[node]\nid = 1\ndata_dir = \"d\"\n[timing]\n{values}");
             let (_, config) = Config::parse("node.toml", &file.replace(", ", "\n"), []).unwrap();

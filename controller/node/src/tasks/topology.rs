@@ -1,10 +1,10 @@
 //! Computes the switch graph from the log, outside the task that applies entries, and shares it with all sessions.
 
-use crate::cluster::feed::Feed;
-use crate::registry::Registry;
+use baton_log::feed::Feed;
+use baton_registry::Registry;
 use consensus::Consensus;
-use migration::ownership::Level;
 use network::Topology;
+use state::Level;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::watch;

@@ -8,7 +8,6 @@ mod info;
 pub(crate) mod secret;
 mod serial;
 
-pub use crate::compat::certificate::*;
 pub use identity::{Identity, IdentityError, Role, RoleError, identity_of, name, node_name};
 pub use info::CertificateInfo;
 pub use serial::{Serial, SerialError};

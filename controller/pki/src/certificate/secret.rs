@@ -10,7 +10,6 @@
 //! OpenSSH and PostgreSQL refuse a world-readable key too. They also refuse a group if the owner is not root: here that is a warning,
 //! since a node that is upgraded has to start.
 
-use crate::log_target;
 use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
@@ -37,7 +36,7 @@ pub(crate) fn read_secret(path: &Path) -> Result<Vec<u8>, SecretError> {
     }
     if mode & GROUP != 0 && status.uid() != 0 {
         let (path, mode) = (path.display(), format!("{mode:04o}"));
-        tracing::warn!(target: log_target::SECRET, %path, mode, "a group can use this private key; if it need not: chmod 600");
+        tracing::warn!(%path, mode, "a group can use this private key; if it need not: chmod 600");
     }
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;

@@ -28,7 +28,6 @@ mod verifier;
 mod watcher;
 
 pub use crate::certificate::{Identity, IdentityError, Role, identity_of};
-pub use crate::compat::tls::*;
 pub use accept::{Refused, accept};
 pub use client::ClientMaterial;
 pub use config::H2;
@@ -43,7 +42,6 @@ pub use watcher::Watcher;
 
 use crate::certificate::CertificateInfo;
 use crate::certificate::files::CERTIFICATE;
-use crate::log_target;
 use crate::port::Port;
 use crate::utc::moment;
 use names::NodeId;
@@ -122,7 +120,7 @@ impl Tls {
 
     fn warn_unchanged(&self, error: &MaterialError) {
         let until = moment(self.not_after_ms());
-        tracing::warn!(target: log_target::TLS, %error, %until, "the certificates were not changed: the old ones stay in use");
+        tracing::warn!(%error, %until, "the certificates were not changed: the old ones stay in use");
     }
 
     fn replace(&self) -> Result<(), MaterialError> {
@@ -130,7 +128,7 @@ impl Tls {
         let read = InUse::load(folder, owners)?;
         let until = moment(read.material.not_after_ms);
         in_use.send_replace(Arc::new(read));
-        tracing::info!(target: log_target::TLS, dir = %folder.dir.display(), %until, "new certificates are in use for new connections");
+        tracing::info!(dir = %folder.dir.display(), %until, "new certificates are in use for new connections");
         Ok(())
     }
 

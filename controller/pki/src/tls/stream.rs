@@ -12,7 +12,6 @@
 use super::InUse;
 use super::explain::meaning;
 use crate::certificate::{CertificateInfo, identity_of};
-use crate::log_target;
 use crate::port::Port;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -101,7 +100,6 @@ impl Secured<server::TlsStream<TcpStream>> {
     }
 
     /// Returns when the first certificate of the client's chain ends, in milliseconds since 1970.
-    #[doc(hidden)]
     pub fn peer_ends_ms(&self) -> Option<u64> {
         let chain = self.stream.get_ref().1.peer_certificates()?.iter();
         chain.filter_map(|der| CertificateInfo::of(der).ok()).map(|info| info.not_after_ms).min()
@@ -155,7 +153,7 @@ impl PeerCertificate {
     fn withdraw(&mut self, why: &str) {
         let whose = self.chain.first().and_then(|own| identity_of(own).ok());
         let whose = whose.as_ref().map(tracing::field::display);
-        tracing::warn!(target: log_target::TLS_STREAM, whose, part = ?self.part, why, "ended a live connection: its certificate was withdrawn");
+        tracing::warn!(whose, part = ?self.part, why, "ended a live connection: its certificate was withdrawn");
         self.withdrawn = Some(format!("the certificate was withdrawn: {why}"));
     }
 

@@ -4,10 +4,10 @@ use super::messages;
 use baton_app::protocol::Command;
 use baton_app::{State, limits};
 use baton_proto::app::{Input, Reply, input::Kind};
-use migration::apps::effects::Effects;
 use openflow::ofctl::Ports;
 use openflow::{Dpid, PortNo};
 use prost::Message;
+use seat::apps::effects::Effects;
 use std::borrow::Cow;
 
 /// The ports of a kit: `eth1`, `eth2` and so on.
@@ -33,14 +33,7 @@ pub fn check_reply(event: &[u8], reply: &[u8]) -> Result<(), String> {
             }
         }
     }
-    Effects::at_level(
-        migration::ownership::Level::NEWEST,
-        "",
-        Dpid(event.dpid),
-        reply.commands,
-        None,
-    )
-    .map(drop)
+    Effects::at_level(state::Level::NEWEST, "", Dpid(event.dpid), reply.commands, None).map(drop)
 }
 
 impl Ports for KitPorts {

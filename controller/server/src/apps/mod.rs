@@ -6,7 +6,7 @@ pub(crate) mod stream;
 
 use baton_app::protocol::{Event, Input};
 use baton_app::{Application, Runner};
-use baton_node::registry::{Attachment, Registry};
+use baton_registry::{Attachment, Registry};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
@@ -32,7 +32,7 @@ pub(crate) fn start(
                 match registry.attach_with(&name, manifest, runner.options()) {
                     Ok(attached) => attached,
                     Err(status) => {
-                        return tracing::error!(target: crate::log_target::APPS,
+                        return tracing::error!(
                             app = name,
                             why = status.message(),
                             "an application cannot run"

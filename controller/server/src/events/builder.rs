@@ -5,9 +5,9 @@ use crate::convert::{
 };
 use baton_proto::admin as proto;
 use consensus::Revision;
-use migration::ownership::{Alarm, Changes, Details, ObjectKind, Ownership};
 use network::Link;
 use openflow::Dpid;
+use state::{Alarm, Changes, Details, ObjectKind, Ownership};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The previous alarms and links: the log reports only that they changed, not how.

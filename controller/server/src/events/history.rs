@@ -4,7 +4,6 @@
 
 use super::EventBuffer;
 use crate::convert::{Marks, record_of};
-use crate::log_target;
 use baton_proto::admin::Migration;
 use consensus::{Consensus, Tasks};
 use migration::NodeId;
@@ -114,7 +113,7 @@ pub(crate) async fn run(mut files: Files, events: Arc<EventBuffer>, consensus: C
                 files.dir.display()
             );
             if events.set_history_failure(Some(text.clone())).is_none() {
-                tracing::warn!(target: log_target::HISTORY, "{text}");
+                tracing::warn!("{text}");
             }
             sleep(RETRY_INTERVAL).await;
             continue;

@@ -6,12 +6,12 @@
 mod builder;
 pub(crate) mod history;
 
-use baton_node::cluster::feed::{self, Feed};
+use baton_log::feed::{self, Feed};
 use baton_proto::admin::{AlarmPeriod, WatchReply};
 use builder::EventBuilder;
 use consensus::{Revision, StateChange};
-use migration::ownership::Ownership;
 use prost::Message;
+use state::Ownership;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
@@ -155,7 +155,7 @@ impl EventBuffer {
 mod tests {
     use super::*;
     use migration::NodeId;
-    use migration::ownership::{Addresses, Command, Op};
+    use state::{Addresses, Command, Op};
 
     fn register(state: &mut Ownership, index: u64, buffer: &EventBuffer) {
         let op = Op::Register { node: NodeId(index), boot: 1, addresses: Addresses::default() };

@@ -2,12 +2,11 @@
 //!
 //! With TLS, the certificate gives the caller's name and role. In plain text, any caller may do anything under any name.
 
-use crate::log_target;
 use crate::operations::{Summary, summarize};
 use crate::tenancy::TENANT_METHODS;
-use baton_node::audit::{Audit, Principal};
-use baton_node::transport::grpc::Caller;
+use baton_log::audit::{Audit, Principal};
 use baton_pki::tls::{Identity, Role};
+use baton_transport::grpc::Caller;
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -142,7 +141,7 @@ fn check_role(caller: Option<&Caller>, method: &str, needed: Role) -> Result<(),
         ),
         Some(other) => format!("{other} is no person, and {method} is for people"),
     };
-    tracing::warn!(target: log_target::GUARD, %address, method, %why, "refused a request");
+    tracing::warn!(%address, method, %why, "refused a request");
     Err(Status::permission_denied(why))
 }
 

@@ -4,7 +4,7 @@ mod guard;
 
 use super::operations::{Attributed, Chunks, MAX_APPLY_REQUEST, Migrations, Operations};
 use super::tenancy::Scope;
-use baton_node::audit::Audit;
+use baton_log::audit::Audit;
 use baton_proto::MAX_REPLY;
 use baton_proto::admin::admin_server::{Admin, AdminServer};
 use baton_proto::admin::*;

@@ -7,9 +7,9 @@
 
 use super::select::Selection;
 use crate::Node;
-use migration::ownership::ObjectKind;
 use network::declared::{Spec, cookie};
 use openflow::{Dpid, FlowMod, FlowStats};
+use state::ObjectKind;
 use std::collections::BTreeMap;
 
 /// The prefix of the names of these objects.

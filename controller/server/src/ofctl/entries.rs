@@ -179,8 +179,8 @@ pub(super) fn kind_of(spec: &Spec) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::ownership::ObjectKind;
     use serde_json::json;
+    use state::ObjectKind;
 
     /// Returns what a request changes if a script has declared a few things before.
     fn changes(

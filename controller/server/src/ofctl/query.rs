@@ -2,7 +2,7 @@
 
 use super::{Incoming, Ofctl, Refusal, Switch};
 use crate::tenancy::Scope;
-use baton_node::registry::is_refused_with;
+use baton_registry::is_refused_with;
 use openflow::{Dpid, ErrorCode, MultipartReplyBody, MultipartRequestBody};
 use serde_json::Value;
 

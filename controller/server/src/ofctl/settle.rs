@@ -7,7 +7,6 @@
 use super::declared::Scripted;
 use super::entries::kind_of;
 use super::{Incoming, Ofctl, Switch};
-use crate::log_target;
 use baton_proto::admin::admin_server::Admin;
 use baton_proto::admin::{Declaration, ListDeclaredRequest};
 use network::declared::{Spec, cookie};
@@ -43,7 +42,7 @@ impl Ofctl {
             }
         };
         if timeout(TIMEOUT, settled).await.is_err() {
-            tracing::debug!(target: log_target::SETTLE, dpid = %switch.dpid, "the switch does not have the change of a script yet");
+            tracing::debug!(dpid = %switch.dpid, "the switch does not have the change of a script yet");
         }
     }
 

@@ -6,7 +6,7 @@ use baton_node::cluster::query::{Peer, ask_each, connect, peer_of};
 use baton_proto::admin as proto;
 use baton_proto::peer::{AppCall, AppResponse};
 use migration::NodeId;
-use migration::ownership::Refusal;
+use state::Refusal;
 use std::future::ready;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};

@@ -5,7 +5,7 @@ use super::{MAX_ACTOR, Operations, text};
 use crate::convert::audit_of;
 use baton_node::cluster::proposal::{Requester, is_audited};
 use baton_proto::admin as proto;
-use migration::ownership::Ownership;
+use state::Ownership;
 use tonic::{Code, Status};
 
 impl Operations {

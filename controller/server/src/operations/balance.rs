@@ -4,7 +4,7 @@ use super::Operations;
 use super::request::Attributed;
 use balance::{Quiet, Settings};
 use baton_proto::admin as proto;
-use migration::ownership::{Balancer, Op, Ownership};
+use state::{Balancer, Op, Ownership};
 use tonic::Status;
 
 /// Moves in one round.

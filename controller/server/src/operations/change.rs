@@ -4,10 +4,10 @@
 //! no field for the reason, it is proposed without an origin and audited afterwards.
 
 use super::Operations;
-use baton_node::audit::Principal;
+use baton_log::audit::Principal;
 use baton_node::cluster::proposal::{self, Requester, unavailable};
 use baton_pki::utc::unix_ms;
-use migration::ownership::{AuditRecord, Command, Done, Op, Verdict};
+use state::{AuditRecord, Command, Done, Op, Verdict};
 use std::hash::{BuildHasher, RandomState};
 use tonic::Status;
 

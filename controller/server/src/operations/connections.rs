@@ -4,14 +4,14 @@ use super::declared::{States, states};
 use super::hosts::{transit_of, vlan_of};
 use super::request::Attributed;
 use super::{Operations, batches, parse};
+use baton_config::{Named, bridge};
 use baton_node::cluster::proposal::refused;
 use baton_node::cluster::query::peer_of;
-use baton_node::config::{Named, bridge};
 use baton_node::tasks::routes::{Routed, plan_with_names};
 use baton_proto::admin as proto;
-use migration::ownership::{Connection, Level, ObjectKind, Op, Ownership, Refusal};
 use network::connection::Pair;
 use openflow::Dpid;
+use state::{Connection, Level, ObjectKind, Op, Ownership, Refusal};
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
 

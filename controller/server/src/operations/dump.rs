@@ -3,17 +3,17 @@
 use super::owners::Owners;
 use super::{Operations, offload, parse};
 use baton_node::cluster::query::{connect, peer_of};
-use baton_node::registry::{QUERY_TIMEOUT, decode_reply, encode_query, query_switch};
 use baton_proto::admin as proto;
 use baton_proto::peer::{SessionRequest, SwitchQuestion};
+use baton_registry::{QUERY_TIMEOUT, decode_reply, encode_query, query_switch};
 use migration::NodeId;
-use migration::ownership::Refusal;
 use network::declared::Spec;
 use network::pipeline::{Stage, name_of};
 use openflow::{
     Dpid, FlowStats, FlowStatsRequest, GroupId, MeterId, MultipartReplyBody, MultipartRequestBody,
     PortNo, QueueId, QueueRequest, Version,
 };
+use state::Refusal;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tonic::{Code, Status};

@@ -5,12 +5,12 @@ use super::owners::FOREIGN;
 use super::request::Attributed;
 use super::{Operations, batches, offload, parse};
 use baton_node::cluster::query::{connect, peer_of};
-use baton_node::registry::{encode_deletions, remove};
 use baton_proto::admin as proto;
 use baton_proto::peer::FlowRemoval;
-use migration::ownership::Refusal;
+use baton_registry::{encode_deletions, remove};
 use network::declared::Spec;
 use openflow::{Dpid, FlowStats, MultipartRequestBody};
+use state::Refusal;
 use std::collections::BTreeMap;
 use tonic::{Code, Status};
 

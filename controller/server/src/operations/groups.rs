@@ -6,7 +6,7 @@ use super::{Operations, batches, parse, text};
 use balance::Links;
 use baton_proto::admin as proto;
 use migration::NodeId;
-use migration::ownership::{
+use state::{
     Done, Group, GroupId, GroupMove, GroupOrder, MAX_PARALLEL, Note, Op, Ownership, Refusal,
 };
 use std::collections::BTreeMap;

@@ -4,12 +4,12 @@ use super::request::Attributed;
 use super::{Operations, parse};
 use crate::convert::link_of;
 use baton_proto::admin as proto;
-use migration::ownership::{Level, Op, Subject};
 use network::{
     Directory, HostRecord, Link, MAX_VLAN, Names, NoHost, Outage, Station, Topology, Transit,
     paths_between,
 };
 use openflow::PortNo;
+use state::{Level, Op, Subject};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::timeout;

@@ -3,7 +3,7 @@
 use super::Operations;
 use crate::convert::{alarm_of, change_of};
 use baton_proto::admin::{AlarmPeriod, Failover, ListIncidentsReply};
-use migration::ownership::{Cause, Ownership};
+use state::{Cause, Ownership};
 use std::cmp::Reverse;
 
 impl Operations {

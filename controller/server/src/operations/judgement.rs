@@ -2,12 +2,12 @@
 
 use super::Operations;
 use crate::convert::alarm_of;
+use baton_metrics::health::{Health, Problem, Verdict, conditions, judge, tolerance};
 use baton_node::cluster::query::{Peer, ask_each};
-use baton_node::health::{Health, Problem, Verdict, conditions, judge, tolerance};
 use baton_proto::admin::{Condition, Tolerance};
 use baton_proto::peer::{StandingReply, StandingRequest};
 use migration::NodeId;
-use migration::ownership::{Alarm, AlarmKind, Ownership, Subject};
+use state::{Alarm, AlarmKind, Ownership, Subject};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::future::ready;

@@ -7,13 +7,10 @@ use super::{MAX_DEADLINE_MS, Operations, parse};
 use crate::convert::{Marks, record_of};
 use baton_node::cluster::proposal::refused;
 use baton_proto::admin as proto;
-use migration::NodeId;
-use migration::ownership::{
-    AbortReason, Done, Level, MAX_CANDIDATES, Migration, MigrationId, MoveRequest, Op, Ownership,
-    Protocol, Refusal, State,
-};
 use migration::protocol::Probe;
+use migration::{AbortReason, Migration, MigrationId, MoveRequest, NodeId, Protocol, State};
 use openflow::Dpid;
+use state::{Done, Level, MAX_CANDIDATES, Op, Ownership, Refusal};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -173,7 +170,7 @@ impl Operations {
         }
         Err(Status::not_found(format!(
             "migration {id} is over, and has left the history of the last {}; next: see a switch's last owners: baton switch history",
-            migration::ownership::KEPT_MIGRATIONS
+            state::KEPT_MIGRATIONS
         )))
     }
 

@@ -65,9 +65,9 @@ pub(super) use snapshot::Chunks;
 pub(super) use watch::MAX_WATCHERS;
 
 use super::Node;
+use baton_metrics::health::Health;
 use baton_node::cluster::proposal::{refused, unavailable};
-use baton_node::health::Health;
-use migration::ownership::{Kind, Ownership, Refusal};
+use state::{Kind, Ownership, Refusal};
 use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;

@@ -1,7 +1,6 @@
 //! The names of bridges and nodes, which files and REST requests may use in place of numbers.
 
 use super::{Operations, clip};
-use baton_node::config;
 use openflow::Dpid;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +34,7 @@ impl Names {
     /// Reads a switch. A text like `s1` or `e1` is also a datapath id, and keeps that meaning if the cluster has such a switch.
     pub(crate) fn switch(&self, text: &str) -> Result<Dpid, String> {
         let bridges = self.bridges.get(&text.to_lowercase()).map_or(&[][..], Vec::as_slice);
-        match (config::switch(text), bridges) {
+        match (baton_config::switch(text), bridges) {
             (Some(dpid), _) if self.known.contains(&dpid) => Ok(dpid),
             (_, &[dpid]) | (Some(dpid), []) => Ok(dpid),
             (None, []) => Err(format!(

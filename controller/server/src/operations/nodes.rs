@@ -3,19 +3,17 @@
 use super::request::Attributed;
 use super::{MAX_ACTOR, MAX_DEADLINE_MS, Operations, text};
 use crate::convert::{cordon_of, drain_of, node_of};
+use baton_config::{bridge, directives, is_host_port};
+use baton_metrics::health::Health;
 use baton_node::balancing::DrainTargets;
 use baton_node::cluster::membership::{self, Membership};
 use baton_node::cluster::proposal::Requester;
 use baton_node::cluster::releases::Release;
-use baton_node::config::{bridge, directives, is_host_port};
-use baton_node::health::Health;
 use baton_node::logging;
 use baton_proto::admin as proto;
 use consensus::{Admitted, Newcomer};
 use migration::NodeId;
-use migration::ownership::{
-    Done, DrainOrder, MAX_PARALLEL, Node, Occasion, Op, Ownership, Refusal,
-};
+use state::{Done, DrainOrder, MAX_PARALLEL, Node, Occasion, Op, Ownership, Refusal};
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
 

@@ -1,9 +1,9 @@
 //! Names the owner of a flow for operators.
 
 use super::Operations;
-use migration::ownership::ObjectKind;
-use migration::seat::Marker;
 use openflow::{Dpid, FlowStats};
+use seat::Marker;
+use state::ObjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tables::{Owner, cookie, is_place_of_rule};

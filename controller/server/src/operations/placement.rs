@@ -4,11 +4,10 @@ use super::request::Attributed;
 use super::{Operations, batches, clip, offload, text};
 use balance::{Constraints, Input, LOAD_OF_ONE, Move, NodeState, Plan, Rule};
 use baton_node::cluster::proposal::refused;
-use baton_node::config;
 use baton_pki::utc::unix_ms;
 use baton_proto::admin as proto;
 use migration::NodeId;
-use migration::ownership::{Op, Ownership, Refusal, is_tenant};
+use state::{Op, Ownership, Refusal, is_tenant};
 use std::collections::BTreeSet;
 use tonic::Status;
 
@@ -151,7 +150,7 @@ fn read(placement: &proto::Placement) -> Result<Constraints, Status> {
 fn rules_of(rule: &proto::PlacementRule, known: &Constraints) -> Result<Vec<Rule>, String> {
     let proto::PlacementRule { switches, node, regions, keep, tenant, max_per_node } = rule;
     let switch = |name: &String| {
-        config::switch(name)
+        baton_config::switch(name)
             .ok_or_else(|| format!("{:?} is no switch; expected s1, or a datapath id", clip(name)))
     };
     let switches: BTreeSet<_> = switches.iter().map(switch).collect::<Result<_, _>>()?;

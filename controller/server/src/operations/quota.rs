@@ -5,8 +5,8 @@
 
 use super::Operations;
 use super::declared::BySwitch;
-use migration::ownership::{Declaration, Declarations, MAX_OBJECTS};
 use openflow::Dpid;
+use state::{Declaration, Declarations, MAX_OBJECTS};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use tonic::Status;

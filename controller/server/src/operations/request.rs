@@ -1,9 +1,9 @@
 //! Requests that change something: their caller, and their description in the audit trail.
 
-use baton_node::audit::Principal;
+use baton_log::audit::Principal;
 use baton_node::cluster::proposal::Requester;
-use baton_node::transport::grpc::Caller;
 use baton_proto::admin as proto;
+use baton_transport::grpc::Caller;
 use migration::NodeId;
 use prost::Message;
 use std::net::{Ipv4Addr, SocketAddr};

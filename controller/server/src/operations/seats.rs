@@ -2,12 +2,12 @@
 
 use crate::Node;
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
-use baton_node::registry::checked_session;
 use baton_proto::admin::{Seat, Session};
 use baton_proto::peer::SessionRequest;
+use baton_registry::checked_session;
 use migration::NodeId;
-use migration::seat::Guarantee;
 use openflow::{Dpid, Version};
+use seat::Guarantee;
 use tonic::Status;
 
 /// Asks every one of `nodes` at its peer address, all at once.

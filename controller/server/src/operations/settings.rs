@@ -4,7 +4,7 @@ use super::request::Attributed;
 use super::{Operations, parse};
 use baton_proto::admin as proto;
 use migration::delivery::{Delivery, Limitation};
-use migration::ownership::{ClusterSettings, Op, Ownership, Setting, StandbyLimit};
+use state::{ClusterSettings, Op, Ownership, Setting, StandbyLimit};
 use tonic::Status;
 
 impl Operations {

@@ -7,12 +7,12 @@ use super::migrations::records;
 use super::unready::unready;
 use super::written::takes_all;
 use crate::convert::alarm_of;
-use baton_node::config::Named;
-use baton_node::health::{Health, Problem, unconnected};
+use baton_config::Named;
+use baton_metrics::health::{Health, Problem, unconnected};
 use baton_pki::utc::unix_ms;
 use baton_proto::admin::{Condition, Remedy, StatusReply, StatusRequest};
 use migration::NodeId;
-use migration::ownership::{Alarm, Details, NodeState, Ownership};
+use state::{Alarm, Details, NodeState, Ownership};
 use std::collections::BTreeMap;
 use tonic::Status;
 

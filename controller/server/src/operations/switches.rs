@@ -8,8 +8,8 @@ use crate::convert::{change_of, lacks_of, switch_of};
 use baton_node::cluster::query::peer_of;
 use baton_proto::admin as proto;
 use migration::NodeId;
-use migration::ownership::{KEPT_CHANGES, Op, Ownership, Refusal};
 use openflow::{Dpid, PortNo};
+use state::{KEPT_CHANGES, Op, Ownership, Refusal};
 use tonic::Status;
 
 impl Operations {

@@ -1,13 +1,13 @@
 //! Where a working cluster would not survive a failure.
 
 use super::Operations;
-use baton_node::config::Named;
-use baton_node::health::Health;
-use baton_node::health::conditions::{self, Warning};
+use baton_config::Named;
+use baton_metrics::health::Health;
+use baton_metrics::health::conditions::{self, Warning};
 use baton_proto::admin::{Condition, Node};
 use migration::NodeId;
-use migration::ownership::{AlarmKind, Ownership, Subject};
 use openflow::Dpid;
+use state::{AlarmKind, Ownership, Subject};
 use std::collections::BTreeSet;
 
 impl Operations {

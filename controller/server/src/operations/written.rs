@@ -2,12 +2,12 @@
 
 use super::Operations;
 use super::declared::kind_of;
-use baton_node::config::Named;
+use baton_config::Named;
 use baton_proto::admin as proto;
-use migration::ownership::{Declaration, Declarations, Level, ObjectKind, Refusal, Timeouts};
 use network::declared::{NoSpec, PortNames, Spec, Written};
 use openflow::ofctl::Ports;
 use openflow::{Action, Dpid, Instruction, PortNo, TableId, Version};
+use state::{Declaration, Declarations, Level, ObjectKind, Refusal, Timeouts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tonic::Status;

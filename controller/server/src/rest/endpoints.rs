@@ -20,7 +20,7 @@ async fn answer(rest: Rest, request: Request) -> Result<Response, Status> {
     let right = if head.method.is_safe() { "ReadEndpoint" } else { "CallEndpoint" };
     permit(&rest.audit, head.extensions.get(), right, Default::default)?;
     let body = to_bytes(body, MAX_REQUEST).await.map_err(|_| too_large(MAX_REQUEST))?;
-    let body = baton_node::config::text::decode(&body)
+    let body = baton_config::text::decode(&body)
         .map_err(|why| Status::invalid_argument(format!("the body: {why}")))?;
     crate::cost::check_depth("body", &body).map_err(Status::invalid_argument)?;
     let below = head.uri.path().strip_prefix("/apps/").unwrap_or_default();

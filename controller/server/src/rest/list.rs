@@ -2,7 +2,6 @@
 
 use super::{Route, openapi};
 use crate::operations::clip;
-use baton_node::config;
 use serde::Serialize;
 use serde_json::Value;
 use tonic::Status;
@@ -89,7 +88,7 @@ fn filter(name: &str, schema: &Value, text: &str) -> Result<Value, Status> {
             None => return filter(name, &required["items"], text),
         },
         Some("string") if ["dpid", "from", "to"].contains(&name) => {
-            (config::switch(text).map(|dpid| dpid.to_string().into()), "a switch")
+            (baton_config::switch(text).map(|dpid| dpid.to_string().into()), "a switch")
         }
         Some("string") if name == "mac" => return Ok(text.to_ascii_lowercase().into()),
         Some("string") => return Ok(text.into()),

@@ -8,7 +8,6 @@ use crate::operations::{Names, Operations, clip};
 use axum::body::to_bytes;
 use axum::extract::{FromRequestParts, Query, RawPathParams, Request};
 use axum::http::Uri;
-use baton_node::config;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -86,7 +85,7 @@ fn parse_into(
     let malformed = |error: serde_json::Error| invalid("body", error);
     let mut body: Map<String, Value> = if route.method == "Apply" {
         // The body is the file, so that errors have its line numbers.
-        let text = config::text::decode(body).map_err(|why| invalid("file", why))?;
+        let text = baton_config::text::decode(body).map_err(|why| invalid("file", why))?;
         Map::from_iter([("text".to_owned(), text.into())])
     } else {
         body::check(route, body).map_err(malformed)?;
@@ -115,7 +114,8 @@ fn parse_into(
 fn merged(route: Route, path: &[(String, String)], query: &str) -> String {
     let mut extra = form_urlencoded::Serializer::new(String::new());
     for (name, value) in path {
-        let dpid = config::switch(value).filter(|_| name == "dpid").map(|dpid| dpid.to_string());
+        let dpid =
+            baton_config::switch(value).filter(|_| name == "dpid").map(|dpid| dpid.to_string());
         extra.append_pair(name, dpid.as_deref().unwrap_or(value));
     }
     let is_given = |name: &str| form_urlencoded::parse(query.as_bytes()).any(|it| it.0 == name);

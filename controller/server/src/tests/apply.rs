@@ -9,8 +9,8 @@ use baton_pki::issuer::Subject;
 use baton_pki::issuer::fixtures::{issue, node, pki};
 use baton_pki::tls::{ClientMaterial, Identity, Role};
 use baton_proto::{APPLY_FAILURE, MAX_BULK_REQUEST};
-use migration::ownership::{AppWrite, Ownership};
 use serde_json::json;
+use state::{AppWrite, Ownership};
 use std::sync::Mutex;
 use tonic::Status;
 

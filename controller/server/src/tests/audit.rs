@@ -2,9 +2,9 @@
 
 use super::secured::{folder, folders};
 use super::*;
-use baton_node::audit;
+use baton_log::audit;
 use baton_pki::tls::Role;
-use migration::ownership::{AuditEntry, AuditRecord, Ownership, Verdict};
+use state::{AuditEntry, AuditRecord, Ownership, Verdict};
 
 impl Bench {
     /// Waits until the trail has this many entries.

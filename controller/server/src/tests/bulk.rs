@@ -3,8 +3,8 @@
 use super::rest::call_with;
 use super::*;
 use baton_proto::{MAX_BULK_REQUEST, MAX_REQUEST};
-use migration::ownership::Level;
 use serde_json::{Value, json};
+use state::Level;
 
 async fn bench() -> Bench {
     let bench = Bench::with_switch().await;

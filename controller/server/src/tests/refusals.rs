@@ -2,10 +2,10 @@
 
 use super::rest::call_with;
 use super::*;
-use migration::ownership::Level;
 use proptest::prelude::Rng;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use serde_json::{Value, json};
+use state::Level;
 
 /// Returns everything that the node stores, but for the audit trail.
 fn state(bench: &Bench) -> String {

@@ -2,9 +2,9 @@
 
 use super::Bench;
 use baton_proto::http::{Request, send};
-use migration::ownership::{Level, ObjectKind, Op};
 use network::declared::Written;
 use serde_json::{Value, json};
+use state::{Level, ObjectKind, Op};
 
 /// Sends a request like `GET /v1/nodes`, and returns the status and the body.
 async fn call(bench: &Bench, line: &str) -> (u16, Value) {

@@ -1,13 +1,13 @@
 //! Authentication and authorization at an admin port with TLS.
 
 use super::{Bench, TIMEOUT, next, to_node_2};
-use baton_node::config::Config;
-use baton_node::transport::security::Security;
+use baton_config::Config;
 use baton_pki::certificate::files::CA;
 use baton_pki::issuer::fixtures::{issue, node, person, pki};
 use baton_pki::tls::{ClientMaterial, Role};
 use baton_proto::admin as proto;
 use baton_proto::client::{ConnectError, connect};
+use baton_transport::security::Security;
 use rustls::ClientConfig;
 use std::fs;
 use std::path::Path;

@@ -20,13 +20,13 @@ mod share;
 pub(crate) use class::Class;
 pub(crate) use queue::{POLL_INTERVAL, QUANTUM, Queue};
 
-use baton_common::clock::next_round;
-use baton_common::metrics::Metrics;
-use baton_common::registry::Registry;
+use baton_metrics::Metrics;
+use baton_metrics::clock::next_round;
+use baton_registry::Registry;
 use consensus::Consensus;
-use migration::ownership::Ownership;
 use openflow::Dpid;
 use regulator::{Regulator, Sample};
+use state::Ownership;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::{Handle, RuntimeMetrics};

@@ -1,13 +1,13 @@
 //! Rate limiting of one session's packet-ins.
 
 use super::class::is_checkpoint;
-use baton_common::config::Admission;
-use baton_common::registry::{Cause, Ceiling};
+use baton_config::Admission;
+use baton_registry::{Cause, Ceiling};
 use bytes::Bytes;
-use migration::delivery::buffer::{Buffer, Run};
 use migration::gate::Limit;
 use network::TokenBucket;
 use openflow::framing;
+use seat::stream::buffer::{Buffer, Run};
 use std::time::Duration;
 
 /// A session's queued packet-ins and its token buckets.

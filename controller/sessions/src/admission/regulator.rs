@@ -13,7 +13,7 @@
 //! all the capacity gets it, under a ceiling that only makes its session yield.
 
 use super::share::level;
-use baton_common::registry::{Cause, Ceiling};
+use baton_registry::{Cause, Ceiling};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::time::Duration;

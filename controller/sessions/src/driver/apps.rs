@@ -1,13 +1,12 @@
 //! Connects a seat to the node's applications.
 
 use super::Driver;
-use baton_common::clock::millis;
-use baton_common::log_target;
-use baton_common::registry::Replies;
-use migration::apps::chain::Presence;
-use migration::ownership::{AlarmKind, Subject};
-use migration::seat::{Obstacle, Seat};
+use baton_metrics::clock::millis;
+use baton_registry::Replies;
 use network::Forwarding;
+use seat::apps::chain::Presence;
+use seat::{Obstacle, Seat};
+use state::{AlarmKind, Subject};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -141,7 +140,7 @@ impl Driver<'_> {
         let slot = &self.io.node.registry.apps.slots[app];
         let errors = slot.fail(why);
         if errors < 10 || errors.is_power_of_two() {
-            tracing::warn!(target: log_target::APPS, app = slot.name, dpid = %self.state.dpid, errors, why, "an event has had no effect");
+            tracing::warn!(app = slot.name, dpid = %self.state.dpid, errors, why, "an event has had no effect");
         }
     }
 
@@ -150,7 +149,7 @@ impl Driver<'_> {
         let why = format!(
             "the state of switch {dpid} was lost with the nodes that had it; only durable keys are kept"
         );
-        tracing::warn!(target: log_target::APPS, app = slot.name, "{why}");
+        tracing::warn!(app = slot.name, "{why}");
         *slot.last_error.lock() = why;
     }
 
@@ -158,7 +157,7 @@ impl Driver<'_> {
         let (node, dpid) = (std::sync::Arc::clone(&self.io.node), self.state.dpid);
         platform::spawn_blocking(move || {
             let slot = &node.registry.apps.slots[app];
-            let kept = match baton_common::registry::keep_lost_state(
+            let kept = match baton_registry::keep_lost_state(
                 &node.config.data_dir,
                 dpid,
                 &slot.name,
@@ -171,7 +170,7 @@ impl Driver<'_> {
                 "switch {dpid} has failed over to a node that was no standby; in case that node \
                  reports the state as lost, this node's copy {kept}"
             );
-            tracing::warn!(target: log_target::APPS, app = slot.name, "{why}");
+            tracing::warn!(app = slot.name, "{why}");
             *slot.last_error.lock() = why;
         });
     }

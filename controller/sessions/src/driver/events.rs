@@ -1,11 +1,10 @@
 //! Turns a seat's events into log lines, metrics and alarms.
 
 use super::Driver;
-use baton_common::log_target;
 use migration::delivery::Gap;
-use migration::ownership::{AlarmKind, Ownership, Subject};
-use migration::seat::{Disposition, Guarantees, Io, Refused, SeatEvent};
 use openflow::{Dpid, ErrorCode, TableId};
+use seat::{Disposition, Guarantees, Io, Refused, SeatEvent};
+use state::{AlarmKind, Ownership, Subject};
 use std::sync::atomic::Ordering;
 
 impl Driver<'_> {
@@ -32,16 +31,16 @@ impl Driver<'_> {
             SeatEvent::Replayed(count) => {
                 self.state.shared.replayed.fetch_add(count as u64, Ordering::Relaxed);
                 metrics.replayed(count as u64);
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, count, "replaying unanswered packet-ins");
+                tracing::info!(%dpid, count, "replaying unanswered packet-ins");
             }
             SeatEvent::Gap(gap) => {
                 let gaps = self.state.shared.gaps.fetch_add(1, Ordering::Relaxed) + 1;
                 metrics.delivery_gap(gap);
                 // An overloaded switch has a gap at every checkpoint.
                 if gaps.is_power_of_two() || gap == Gap::UnknownPosition {
-                    tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, reason = gap.name(), gaps, "a gap in delivery: a crash may lose or repeat packet-ins");
+                    tracing::warn!(%dpid, reason = gap.name(), gaps, "a gap in delivery: a crash may lose or repeat packet-ins");
                 } else {
-                    tracing::debug!(target: log_target::SESSION_EVENTS, %dpid, reason = gap.name(), gaps, "a gap in delivery");
+                    tracing::debug!(%dpid, reason = gap.name(), gaps, "a gap in delivery");
                 }
             }
             SeatEvent::AppFailed(app, why) => self.report_app_error(app, why),
@@ -62,59 +61,59 @@ impl Driver<'_> {
                 if let Some(after) = after.filter(|_| self.has_predecessor()) {
                     metrics.taken_over(after.as_secs_f64());
                 }
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, %token, ?role, "serving the switch");
+                tracing::info!(%dpid, %token, ?role, "serving the switch");
             }
             SeatEvent::LeaseLapsed => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "no lease: packet-ins are held back")
+                tracing::warn!(%dpid, "no lease: packet-ins are held back")
             }
             SeatEvent::LeaseBack(held) => {
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, held, "the lease is back")
+                tracing::info!(%dpid, held, "the lease is back")
             }
             SeatEvent::Joined(party) => {
                 self.state.is_party = true;
                 self.update_retention();
                 let side = party.engine().side();
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, migration = %party.id(), ?side, "joined a migration");
+                tracing::info!(%dpid, migration = %party.id(), ?side, "joined a migration");
             }
             SeatEvent::Declined(migration, reason) => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %migration, reason, "refused to take part in a migration");
+                tracing::warn!(%dpid, %migration, reason, "refused to take part in a migration");
             }
             SeatEvent::Step(action) => {
-                tracing::trace!(target: log_target::SESSION_EVENTS, %dpid, ?action, "next step of a migration")
+                tracing::trace!(%dpid, ?action, "next step of a migration")
             }
             SeatEvent::Left { party, outcome, .. } => {
                 (self.state.is_party, self.state.has_left) = (false, true);
                 self.update_retention();
                 let side = party.engine().side();
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, migration = %party.id(), ?side, ?outcome, "left a migration");
+                tracing::info!(%dpid, migration = %party.id(), ?side, ?outcome, "left a migration");
             }
             SeatEvent::NothingKept(migration) => {
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, %migration, "nothing is kept for the winner: the session ended in between");
+                tracing::info!(%dpid, %migration, "nothing is kept for the winner: the session ended in between");
             }
             SeatEvent::StrayMarker => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "received a marker that belongs to no migration")
+                tracing::warn!(%dpid, "received a marker that belongs to no migration")
             }
             SeatEvent::ForgedMarker(by) => self.state.anomalies.forged_marker(by),
             SeatEvent::Unreadable(migration, why) => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %migration, %why, "cannot decode the state that another node handed over");
+                tracing::warn!(%dpid, %migration, %why, "cannot decode the state that another node handed over");
             }
             SeatEvent::Refused(what, code) => log_refusal(dpid, what, code),
             SeatEvent::SwitchRestarted => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "the switch has restarted")
+                tracing::warn!(%dpid, "the switch has restarted")
             }
             SeatEvent::NewerElection(generation) => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, generation = generation.0, "the switch has a newer generation id than the log");
+                tracing::warn!(%dpid, generation = generation.0, "the switch has a newer generation id than the log");
                 // The presence task reports it to the log, which raises the token above it.
                 self.io.node.registry.touch(dpid);
             }
             SeatEvent::MissFlowPut => {
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, "reinstalling the missing table-miss flow");
+                tracing::info!(%dpid, "reinstalling the missing table-miss flow");
             }
             SeatEvent::MissFlow(taken) => self.check_miss_flow(taken),
             SeatEvent::ForeignRules(has_some) => self.check_foreign_rules(has_some),
             SeatEvent::Metered(is_metered) => metrics.metered(is_metered),
             SeatEvent::MeterChanged(change) => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, deed = ?change, "changed the packet-in meter")
+                tracing::warn!(%dpid, deed = ?change, "changed the packet-in meter")
             }
         }
     }
@@ -156,15 +155,15 @@ impl Driver<'_> {
     pub(crate) fn log_guarantees(&self, before: Guarantees, now: Guarantees) {
         let dpid = self.state.dpid;
         match (before.roles, now.roles) {
-            (true, false) => tracing::warn!(target: log_target::SESSION_EVENTS, %dpid,
+            (true, false) => tracing::warn!(%dpid,
                 "the switch gives no roles: this node's lease alone decides whether it serves the switch"),
             (false, true) => {
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, "the switch gives roles after all")
+                tracing::info!(%dpid, "the switch gives roles after all")
             }
             _ => {}
         }
         if before.generations && !now.generations {
-            tracing::info!(target: log_target::SESSION_EVENTS, %dpid, "the switch does not remember generation ids");
+            tracing::info!(%dpid, "the switch does not remember generation ids");
         }
     }
 }
@@ -172,16 +171,16 @@ impl Driver<'_> {
 fn log_refusal(dpid: Dpid, what: Refused, code: ErrorCode) {
     match what {
         Refused::Role if code == ErrorCode::ROLE_STALE => {
-            tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "the switch refused a role: it has a newer generation id");
+            tracing::warn!(%dpid, "the switch refused a role: it has a newer generation id");
         }
         Refused::PartyRole => {
-            tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %code, "the switch refused a role during a migration")
+            tracing::warn!(%dpid, %code, "the switch refused a role during a migration")
         }
         Refused::Marker => {
-            tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %code, "the switch refused the marker of a migration")
+            tracing::warn!(%dpid, %code, "the switch refused the marker of a migration")
         }
         Refused::Role | Refused::Barrier | Refused::Command | Refused::Other => {
-            tracing::debug!(target: log_target::SESSION_EVENTS, %dpid, ?what, %code, "the switch refused a message");
+            tracing::debug!(%dpid, ?what, %code, "the switch refused a message");
         }
     }
 }

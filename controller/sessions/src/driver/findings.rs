@@ -1,16 +1,16 @@
 //! Reports the events of a switch's application to the cluster.
 
 use super::Driver;
-use baton_common::config::Named;
-use baton_common::registry::describe_state;
+use baton_config::Named;
+use baton_registry::describe_state;
 use migration::MigrationId;
-use migration::ownership::{AlarmKind, Op, Subject};
-use migration::seat::{Body, HandOver};
 use network::declared::{State, Status};
 use network::pipeline::Stage;
 use network::pipeline::flat::RULE_FLOWS;
 use network::{Duplicate, Loop, LoopCause, MacFlap, Station};
 use openflow::{ErrorCode, PortNo};
+use seat::{Body, HandOver};
+use state::{AlarmKind, Op, Subject};
 use std::collections::BTreeMap;
 
 impl Driver<'_> {

@@ -1,6 +1,5 @@
 //! The TCP connection to the guest for one switch, dialled again whenever it ends.
 
-use baton_common::log_target;
 use bytes::{Bytes, BytesMut};
 use openflow::{Frame, Refusal, framing};
 use platform::net::TcpStream;
@@ -90,7 +89,7 @@ impl Link {
 
     pub(crate) fn send(&mut self, frame: &Frame) {
         if let Err(error) = frame.encode(&mut self.outbox) {
-            tracing::warn!(target: log_target::GUEST_LINK, %error, kind = frame.type_name(), "message not sent to the guest");
+            tracing::warn!(%error, kind = frame.type_name(), "message not sent to the guest");
         }
     }
 

@@ -1,11 +1,11 @@
 //! Sums up how the guest serves the node's switches, as metrics and an alarm.
 
-use baton_common::alarms::Alarms;
-use baton_common::metrics::Metrics;
-use baton_common::registry::Registry;
+use baton_log::alarms::Alarms;
+use baton_metrics::Metrics;
+use baton_registry::Registry;
 use guest::{State, TICK_EVERY};
 use migration::NodeId;
-use migration::ownership::{AlarmKind, Subject};
+use state::{AlarmKind, Subject};
 use std::net::SocketAddr;
 use std::sync::Arc;
 

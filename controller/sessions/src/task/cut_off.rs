@@ -16,9 +16,9 @@ use super::{End, Session};
 use crate::socket::Socket;
 use crate::timers::Timer;
 use bytes::Bytes;
-use migration::seat::{Body, HandOver, Unconfirmed};
 use migration::{MigrationId, NodeId};
 use openflow::{Frame, Message, Xid};
+use seat::{Body, HandOver, Unconfirmed};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -8,9 +8,9 @@ use crate::admission::{Class, POLL_INTERVAL, QUANTUM};
 use crate::switch::Switch;
 use crate::timers::Timer;
 use bytes::{Bytes, BytesMut};
-use migration::seat::{Marker, Reading};
 use openflow::framing::{self, Frames};
 use openflow::{Frame, Message};
+use seat::{Marker, Reading};
 use std::time::{Duration, Instant};
 
 impl Session {

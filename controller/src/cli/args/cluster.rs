@@ -3,8 +3,9 @@
 use super::{ChangeOptions, View};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgGroup, Subcommand};
+use migration::Protocol;
 use migration::delivery::Delivery;
-use migration::ownership::{ClusterSettings, Protocol, StandbyLimit};
+use state::{ClusterSettings, StandbyLimit};
 
 #[derive(Debug, Subcommand)]
 #[command(defer = true)]

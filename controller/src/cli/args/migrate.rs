@@ -4,7 +4,8 @@ use super::values::{Node, Switch, node, switch};
 use crate::cli::advice;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use migration::ownership::{MAX_PARALLEL, Protocol, Rule};
+use migration::{Protocol, Rule};
+use state::MAX_PARALLEL;
 
 #[derive(Args, Clone, Debug)]
 pub(in crate::cli) struct Migrate {

@@ -5,7 +5,7 @@ use super::values::{Switch, number, span, switch};
 use baton_pki::utc::{millis, unix_ms};
 use baton_proto::admin::Migration;
 use clap::Subcommand;
-use migration::ownership::MigrationId;
+use migration::MigrationId;
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]

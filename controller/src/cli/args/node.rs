@@ -4,7 +4,7 @@ use super::values::{Node, node, node_id};
 use super::{ChangeOptions, View};
 use clap::{Args, Subcommand};
 use migration::NodeId;
-use migration::ownership::MAX_PARALLEL;
+use state::MAX_PARALLEL;
 
 #[derive(Debug, Subcommand)]
 #[command(defer = true)]

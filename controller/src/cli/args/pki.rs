@@ -5,9 +5,9 @@ use baton_pki::certificate::{Identity, Role, Serial, node_name};
 use baton_pki::issuer::Authority;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
-use migration::ownership::{Refusal, is_tenant};
 use openflow::Dpid;
 use rustls::pki_types::ServerName;
+use state::{Refusal, is_tenant};
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, Subcommand)]

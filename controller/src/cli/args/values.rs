@@ -1,6 +1,6 @@
 //! Parsers of values that several commands take.
 
-use baton_node::config::{self, expand};
+use baton_config::expand;
 use baton_pki::certificate::node_name;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use migration::NodeId;
@@ -69,7 +69,7 @@ pub(super) fn node_id(text: &str) -> Result<NodeId, &'static str> {
 }
 
 pub(super) fn switch(text: &str) -> Result<Switch, &'static str> {
-    let in_decimal = config::in_decimal(text);
+    let in_decimal = baton_config::in_decimal(text);
     let is_name = text.len() <= MAX_BRIDGE_NAME
         && text.starts_with(|c: char| c.is_ascii_alphabetic())
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
@@ -80,7 +80,7 @@ pub(super) fn switch(text: &str) -> Result<Switch, &'static str> {
 }
 
 pub(super) fn dpid(text: &str) -> Result<Dpid, &'static str> {
-    config::switch(text).ok_or(DPID_FORMS)
+    baton_config::switch(text).ok_or(DPID_FORMS)
 }
 
 pub(in crate::cli) const DPID_FORMS: &str = "a datapath id is 1 to 16 hexadecimal digits, with 0x or in colon-separated pairs; \

@@ -2,7 +2,7 @@
 
 use crate::cli::args::admin;
 use crate::cli::exit::{Exit, Failure};
-use baton_node::config::{expand, folder};
+use baton_config::{expand, folder};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -2,7 +2,7 @@
 
 use crate::cli::conditions::listed;
 use crate::cli::exit::{Exit, Failure};
-use baton_node::health::{EMPTY_DISK, conditions};
+use baton_metrics::health::{EMPTY_DISK, conditions};
 use baton_proto::admin::{Condition, StatusReply};
 use serde::Serialize;
 use std::collections::BTreeSet;

@@ -99,7 +99,6 @@ impl Topology {
     }
 
     /// Returns the same graph, in which a segment joins switches last if one of its paths is `one_way`.
-    #[doc(hidden)]
     pub fn avoiding(
         links: BTreeSet<Link>,
         paths: BTreeSet<Link>,

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// The numbers of one list. The node that proposes a change chooses them, and the log keeps them.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
-#[doc(hidden)]
 pub struct Numbering {
     /// Stands for the list. It changes only with a large edit, which is installed beside the old list.
     pub(super) list: u64,

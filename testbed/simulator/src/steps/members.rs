@@ -5,7 +5,7 @@ use crate::cluster::{copy_disk, erase_disk};
 use crate::engine::{self, MachineId, now};
 use crate::lab::{Stuck, poll, wait};
 use crate::record::Effect;
-use baton_node::audit::restored::Restored;
+use baton_log::audit::restored::Restored;
 use baton_node::node::Recovery;
 use baton_proto::admin::{RemoveNodeRequest, SaveSnapshotRequest};
 use baton_proto::client::Client;

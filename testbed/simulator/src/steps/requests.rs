@@ -12,7 +12,7 @@ use baton_proto::admin::{
     MigrateRequest, UncordonNodeRequest,
 };
 use baton_proto::client::Client;
-use migration::ownership::Protocol;
+use migration::Protocol;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};

@@ -8,7 +8,7 @@ use crate::harness::{
     Context, Distances, Failure, LONG, LONG_LEASES, Lab, Proxy, cluster, switches, wait_until,
 };
 use baton_lab::topology::{Network, Node, Topology};
-use migration::ownership::{Protocol, Rule};
+use migration::{Protocol, Rule};
 use serde::Serialize;
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! What is measured: a protocol under conditions.
 
 use crate::harness::proxy::Distribution;
-use migration::ownership::Protocol;
+use migration::Protocol;
 use serde::Serialize;
 use std::fmt;
 use std::str::FromStr;

@@ -5,7 +5,7 @@ pub use baton_lab::figure::{Figure, save};
 use crate::bench::handover::cell::{Choice, Conditions, Delays};
 use crate::bench::handover::outcome::{BASELINE, Measured, Outcome};
 use baton_lab::figure::{Bars, Heat, Lines, Plot, Series, Spec, exceedance};
-use migration::ownership::Protocol;
+use migration::Protocol;
 
 /// Draws the figures that there is data for: of each study the one that answers its question.
 pub fn figures(outcome: &Outcome) -> Vec<Figure> {

@@ -302,7 +302,7 @@ pub const BASELINE: &str = "elasticon";
 pub(super) mod tests {
     use super::super::cell::Delays;
     use super::*;
-    use migration::ownership::Protocol;
+    use migration::Protocol;
 
     /// A cell as a protocol of any name would leave it: `hops` of the delay at each party, and 500 us besides.
     pub(crate) fn measured(protocol: &'static str, delays: Delays, hops: [u32; 3]) -> Measured {

@@ -63,7 +63,7 @@ const PURPOSE: u64 = 0x706c_616e;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::ownership::Protocol;
+    use migration::Protocol;
 
     fn cells() -> Vec<Cell> {
         let with = |rate, hosts| {

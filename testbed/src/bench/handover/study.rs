@@ -1,7 +1,7 @@
 //! The studies: named lists of cells, each of which answers one question.
 
 use super::cell::{Cell, Choice, Conditions, Delays, Glitch, grid};
-use migration::ownership::Protocol;
+use migration::Protocol;
 
 /// A question, and what must be measured to answer it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, clap::ValueEnum)]

@@ -7,7 +7,7 @@ use super::cell::{Cell, Conditions};
 use super::draw::Draw;
 use super::sample::Sample;
 use baton_lab::virtual_time::{self, Medium, Place};
-use migration::ownership::NodeId;
+use migration::NodeId;
 use migration::report::{Message, Report, What};
 use std::collections::BTreeMap;
 use worlds::seeded::Seeded;
@@ -103,7 +103,7 @@ mod tests {
     use super::super::cell::{Choice, Delays, Glitch, grid};
     use super::super::outcome::{Measured, compare};
     use super::*;
-    use migration::ownership::Protocol;
+    use migration::Protocol;
 
     fn measured(cell: &Cell, migrations: u64) -> Measured {
         let samples: Vec<Sample> =

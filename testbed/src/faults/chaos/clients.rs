@@ -3,7 +3,7 @@
 use super::history::{Event, History, Migrate, Owned, Read};
 use super::operator::{Operator, owned};
 use baton_proto::admin::MigrateRequest;
-use migration::ownership::{Protocol, Rule};
+use migration::{Protocol, Rule};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

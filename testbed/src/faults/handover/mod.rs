@@ -14,7 +14,7 @@ pub use trial::{Ended, Trial};
 
 use crate::faults::record::Stalls;
 use crate::harness::{Failure, Lab};
-use migration::ownership::Protocol;
+use migration::Protocol;
 use std::path::PathBuf;
 use trial::Lapse;
 

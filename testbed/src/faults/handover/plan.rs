@@ -2,7 +2,7 @@
 
 use crate::harness::output;
 use crate::harness::switches::{Moment, What};
-use migration::ownership::Protocol;
+use migration::Protocol;
 use openflow::Role;
 use serde::Serialize;
 use std::fmt;

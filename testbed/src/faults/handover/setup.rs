@@ -13,7 +13,7 @@ use crate::harness::proxy::Mode;
 use crate::harness::{
     Cluster, Context, Failure, Lab, Migrated, SwitchState, cluster, ensure, wait_until,
 };
-use migration::ownership::Protocol;
+use migration::Protocol;
 use openflow::{Match, PortNo, key};
 use std::path::PathBuf;
 use std::time::Duration;

@@ -13,7 +13,7 @@ pub use case::{Case, Ending, Kind};
 use crate::harness::{Context, Failure};
 use consensus::{Audit, Config, Consensus, ProposeError, Timing};
 use migration::NodeId;
-use migration::ownership::{Addresses, Command, Op};
+use state::{Addresses, Command, Op};
 use std::fs;
 use std::path::Path;
 use std::time::Duration;

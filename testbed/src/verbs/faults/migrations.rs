@@ -3,7 +3,7 @@
 use crate::faults::handover::{Campaign, Case, Fault, Table, Trial, Victim};
 use crate::harness::output::save;
 use crate::harness::{Failure, Form, Percentiles};
-use migration::ownership::Protocol;
+use migration::Protocol;
 use serde::Serialize;
 use std::path::PathBuf;
 

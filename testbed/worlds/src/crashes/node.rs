@@ -6,16 +6,16 @@ use crate::shared::Shared;
 use bytes::Bytes;
 use migration::NodeId;
 use migration::gate::Limit;
-use migration::ownership::{Op, Ownership};
-use migration::seat::{Excess, HandOver, Io, SeatEvent, Settings, SwitchStatus, Timer};
 use network::{AppEvent, Keyring, Signer, Station, Topology};
 use openflow::{Dpid, Frame, Hello, Message, TableId, Version, Xid};
+use seat::{Excess, HandOver, Io, SeatEvent, Settings, SwitchStatus, Timer};
+use state::{Op, Ownership};
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(super) type Seat = migration::seat::Seat<Answering>;
+pub(super) type Seat = seat::Seat<Answering>;
 
 pub(super) const SWITCH: Dpid = Dpid(1);
 pub(super) const HELD: Limit = Limit { packets: 64, bytes: 1 << 20 };

@@ -2,9 +2,9 @@
 
 use super::node::{HELD, SWITCH};
 use super::{Move, World};
-use migration::NodeId;
 use migration::delivery::Delivery;
-use migration::ownership::{MoveRequest, Op, Protocol};
+use migration::{MoveRequest, NodeId, Protocol};
+use state::Op;
 
 const PROTOCOLS: [Protocol; 3] = [Protocol::Erc, Protocol::Elasticon, Protocol::Direct];
 

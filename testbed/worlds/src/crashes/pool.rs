@@ -5,7 +5,8 @@
 
 use super::node::SWITCH;
 use super::{Move, Scenario, Seen, World, properties, search};
-use migration::ownership::{MoveRequest, Op, Protocol};
+use migration::{MoveRequest, Protocol};
+use state::Op;
 use stateright::{Model, Property};
 
 /// What is explored.

@@ -5,7 +5,7 @@ use super::node::{Node, SWITCH};
 use super::{Move, World, connection};
 use migration::NodeId;
 use migration::delivery::Delivery;
-use migration::ownership::{Op, Suspicion};
+use state::{Op, Suspicion};
 use stateright::{Checker, Model, Property};
 use std::sync::Arc;
 

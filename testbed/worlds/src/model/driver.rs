@@ -5,18 +5,18 @@ use super::node::{Batch, Flaw, Outputs, Proposal, Reply, Request, Setting, of_en
 use super::switch::Effect;
 use crate::keyless::keyring;
 use bytes::Bytes;
-use migration::NodeId;
 use migration::engine::{self, Action, Engine, PeerMessage, Side};
 use migration::gate::Order;
-use migration::ownership::{Op, Ownership, Token};
-use migration::seat::{
-    Body, Cut, Ending, Excess, HandOver, Io, Marker, Reading, SeatEvent, SwitchStatus, Timer,
-};
+use migration::{NodeId, Token};
 use network::{AppEvent, Keyring, Signer, Station, Topology};
 use openflow::{
     Action as FlowAction, BufferId, FlowModCommand, Match, Message, PacketIn, PacketInReason,
     PacketOut, PortNo, Role, TableId, Xid, key,
 };
+use seat::{
+    Body, Cut, Ending, Excess, HandOver, Io, Marker, Reading, SeatEvent, SwitchStatus, Timer,
+};
+use state::{Op, Ownership};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;

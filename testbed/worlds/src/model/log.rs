@@ -3,12 +3,10 @@
 use super::scenario::Scenario;
 use migration::delivery::Delivery;
 use migration::engine::Standing;
-use migration::ownership::{Command, Migration, Ownership, State};
-use migration::ownership::{
-    Done, Level, MigrationId, MoveRequest, NodeId, Op, Protocol, Rule, Setting, Token,
-};
 use migration::report::Report;
+use migration::{Migration, MigrationId, MoveRequest, NodeId, Protocol, Rule, State, Token};
 use openflow::{Dpid, GenerationId};
+use state::{Command, Done, Level, Op, Ownership, Setting};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
@@ -74,7 +72,7 @@ impl Log {
         }
         if level >= Level::FOURTH {
             // That model also brings candidates in step.
-            let changes = vec![Setting::Standbys(migration::ownership::StandbyLimit::All)];
+            let changes = vec![Setting::Standbys(state::StandbyLimit::All)];
             past.apply(Op::Set { changes, reason: String::new() });
         }
         let exchange = protocol.table().exchange;

@@ -1,7 +1,7 @@
 //! The model checker: every interleaving of one hand-over, small but complete.
 //!
-//! The shipped [`Seat`](migration::seat::Seat)s of a source and its candidates and the shipped
-//! [`Ownership`](migration::ownership::Ownership) run around a small switch; whatever could happen next, does. What must hold are
+//! The shipped [`Seat`](seat::Seat)s of a source and its candidates and the shipped
+//! [`Ownership`](state::Ownership) run around a small switch; whatever could happen next, does. What must hold are
 //! the properties P1 to P7.
 
 mod driver;
@@ -12,7 +12,6 @@ mod scenario;
 mod switch;
 mod world;
 
-pub use crate::compat::model::*;
 pub use node::Flaw;
 pub use scenario::{Backlog, Fault, FaultKind, Scenario};
 pub use world::{Move, World};

@@ -8,15 +8,16 @@ use crate::shared::Shared;
 use bytes::Bytes;
 use migration::engine::{self, Engine, Side, Terms};
 use migration::gate::{Limit, Mode};
-use migration::ownership::{AbortReason, NodeId, Ownership, Token};
 use migration::protocol::{Fact, Table};
-use migration::seat::{Body, HandOver, Marker, Party, Seat, Settings, Timer};
+use migration::{AbortReason, NodeId, Token};
 use openflow::channel::SwitchInfo;
 use openflow::{
     BufferId, Capabilities, Desc, ErrorCode, ErrorMessage, FlowRemoved, FlowRemovedReason, Frame,
     GenerationId, Match, Message, MultipartReply, MultipartReplyBody, PacketIn, PacketInReason,
     PacketOut, PortNo, Role, RoleReason, RoleRequest, RoleStatus, TableId, Version, Xid, key,
 };
+use seat::{Body, HandOver, Marker, Party, Seat, Settings, Timer};
+use state::Ownership;
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;

@@ -2,8 +2,8 @@
 
 use super::scenario::Scenario;
 use super::world::World;
+use migration::State;
 use migration::gate::Mode;
-use migration::ownership::State;
 use openflow::Role;
 use stateright::Property;
 

@@ -2,8 +2,9 @@
 
 use super::node::Flaw;
 use migration::engine::Timer;
-use migration::ownership::{Level, Protocol, Rule};
 use migration::protocol::Table;
+use migration::{Protocol, Rule};
+use state::Level;
 
 /// Which hand-over, and what may go wrong.
 #[derive(Clone, Debug)]

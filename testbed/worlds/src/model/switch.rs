@@ -1,7 +1,7 @@
 //! The switch: roles, generation id, a stream to each controller, and a marker's flow, as Open vSwitch has them.
 
 use super::node::{Reply, Request};
-use migration::ownership::{NodeId, Token};
+use migration::{NodeId, Token};
 use openflow::Role;
 
 /// A switch, as far as hand-overs touch it.

@@ -4,7 +4,7 @@ use super::link::Link;
 use crate::numbered::Numbered;
 use crate::seeded::Seeded;
 use baton_app::{Application, Manifest, Outcome, Packet, Runner, State, Switch, Verdict};
-use migration::apps::chain::Presence;
+use seat::apps::chain::Presence;
 use std::fmt;
 
 /// The applications, in the order of the chain.

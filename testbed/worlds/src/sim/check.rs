@@ -4,8 +4,8 @@
 //! taken each packet-in in. That can only add violations. A node that leaves a hand-over without winning passes its debts on.
 
 use super::event_queue::Micros;
-use migration::seat::Disposition;
 use migration::{NodeId, Token};
+use seat::Disposition;
 use std::collections::BTreeMap;
 use vswitch::oracle::{Answer, Arrival, Fault, History, Recipients, Span};
 

@@ -9,9 +9,9 @@ use super::event_queue::Micros;
 use crate::seeded::Seeded;
 use migration::engine::{Action, Barrier, PeerMessage, Proposal};
 use migration::gate::Order;
-use migration::ownership::Op;
 use openflow::Role;
 use serde::Serialize;
+use state::Op;
 use std::collections::BTreeMap;
 
 /// Before and after this a fault may occur.

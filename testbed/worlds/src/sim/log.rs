@@ -7,8 +7,8 @@
 
 use super::event_queue::Micros;
 use crate::seeded::Seeded;
-use migration::ownership::{Applied, Command, LeaseTuner, Op, Origin, Ownership};
 use migration::{MigrationId, NodeId};
+use state::{Applied, Command, LeaseTuner, Op, Origin, Ownership};
 use std::collections::BTreeMap;
 
 /// The log, as an observer outside of the cluster sees it.

@@ -1,7 +1,7 @@
 //! A seeded, deterministic simulator of whole clusters in virtual time.
 //!
 //! It runs the code that a node runs behind its sockets against the testbed's virtual switch: the OpenFlow channel,
-//! [`migration::seat::Seat`] and [`migration::ownership`]. `session` drives the channel and the seat, as the
+//! [`seat::Seat`] and [`state`]. `session` drives the channel and the seat, as the
 //! controller's session does. All delays, losses and crashes are drawn from a seed. There is no clock, no socket and no
 //! thread, so the same seed always gives the same run.
 //!
@@ -67,9 +67,10 @@ pub use scripted::{Scripted, Write};
 pub use trace::Trace;
 pub use workload::{Activity, Workload};
 
+use migration::Protocol;
 use migration::delivery::Delivery;
-use migration::ownership::{Level, Protocol};
 use serde::Serialize;
+use state::Level;
 use std::collections::BTreeMap;
 
 /// What is simulated: all else is drawn from the seed.

@@ -1,7 +1,7 @@
 //! A controller node: its process, its lease, its copy of the log, and its work outside of sessions.
 //!
-//! Models `controller::rounds::presence`, which reports a node's sessions to the log, and
-//! `controller::rounds::failures`, which only the leader runs.
+//! Models `baton_node::tasks::presence`, which reports a node's sessions to the log, and
+//! `baton_node::tasks::failures`, which only the leader runs.
 
 use super::apps::Process;
 use super::declared;
@@ -9,12 +9,12 @@ use super::event_queue::Micros;
 use super::log::Tenure;
 use super::mutant::Mutant;
 use super::session::{Effect, Io, Places, Readiness, Session};
-use migration::apps::replica::Replica;
-use migration::ownership::{AbortReason, NodeState, Op, Ownership, Sighting, State};
-use migration::seat::Excess;
-use migration::{MigrationId, NodeId, Token};
+use migration::{AbortReason, MigrationId, NodeId, State, Token};
 use network::declared::Target;
 use openflow::{Dpid, GenerationId};
+use seat::Excess;
+use seat::apps::replica::Replica;
+use state::{NodeState, Op, Ownership, Sighting};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use vswitch::ConnectionId;

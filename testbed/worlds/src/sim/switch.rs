@@ -9,10 +9,10 @@ use super::world::{GuestWatch, RulesWatch, StateWatch};
 use crate::numbered::Numbered;
 use crate::seeded::Seeded;
 use bytes::Bytes;
-use migration::delivery::cursor;
 use network::declared::cookie;
 use network::pipeline::Stage;
 use openflow::{Dpid, Message, PortNo, Version};
+use seat::stream::cursor;
 use std::time::Duration;
 use vswitch::{self, ConnectionId, Output};
 

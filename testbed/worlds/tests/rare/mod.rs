@@ -1,8 +1,8 @@
 //! Rare cases that once broke a promise. Each test has the name of the `mark!` that it must reach.
 
+use migration::Protocol::{Direct, Erc, ErcCheckpoint, ErcE2sS2e};
 use migration::delivery::Delivery::{AtLeastOnce, BestEffort, ExactlyOnce};
-use migration::ownership::Level;
-use migration::ownership::Protocol::{Direct, Erc, ErcCheckpoint, ErcE2sS2e};
+use state::Level;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use worlds::sim::Workload::{self, Answers, Apps, Guest};
 use worlds::sim::{self, Fault, Scenario, Tally};

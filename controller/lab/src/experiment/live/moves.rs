@@ -8,7 +8,7 @@ use crate::harness::{Context, Distances, Failure};
 use crate::runner::{Admin, Switches};
 use baton_proto::admin::ListLoadsRequest;
 use futures_util::{StreamExt, stream};
-use migration::ownership::Protocol;
+use migration::Protocol;
 use tokio::time::{MissedTickBehavior, interval_at, sleep_until};
 
 impl Shared<'_> {

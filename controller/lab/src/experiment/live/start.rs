@@ -10,8 +10,8 @@ use crate::harness::{
 };
 use crate::runner::Runner;
 use baton_proto::admin::Switch;
-use migration::ownership::StandbyLimit;
 use serde_json::{Value, json};
+use state::StandbyLimit;
 use std::cell::RefCell;
 use std::fs::{self, File};
 use std::io::Write;

@@ -4,17 +4,15 @@ use super::queues::State;
 use super::{Event, MS, Simulation, dpid};
 use crate::experiment::Setting;
 use balance::NodeId;
-use migration::ownership::{
-    self, Advance, Applied, Command, Done, Level, Op, Ownership, Refusal, StandbyLimit, Suspicion,
-};
 use openflow::GenerationId;
+use state::{
+    Advance, Applied, Command, Done, Level, Op, Ownership, Refusal, StandbyLimit, Suspicion,
+};
 
 /// Returns the state in which a run begins.
 pub(super) fn first_state(setting: &Setting) -> Ownership {
-    let limit = |limit| Op::Set {
-        changes: vec![ownership::Setting::Standbys(limit)],
-        reason: String::new(),
-    };
+    let limit =
+        |limit| Op::Set { changes: vec![state::Setting::Standbys(limit)], reason: String::new() };
     let (mut state, nodes) = (Ownership::default(), || setting.nodes_from(1));
     // Without a limit, nodes become standbys in the order in which they connect.
     let mut ops = vec![Op::Raise(Level::NEWEST), limit(StandbyLimit::All)];

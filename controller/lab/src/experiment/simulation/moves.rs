@@ -10,11 +10,9 @@ use balance::{Moved, NodeId};
 use baton_proto::admin::{Candidate, Migration, Phases};
 use migration::delivery::Delivery;
 use migration::engine::Standing;
-use migration::gate;
-use migration::ownership::{
-    Advance, Done, MigrationId, Motive, MoveRequest, Op, Protocol, Rule, State,
-};
 use migration::report::{Mark, Message, Report, What};
+use migration::{MigrationId, MoveRequest, Protocol, Rule, State, gate};
+use state::{Advance, Done, Motive, Op};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -402,6 +400,6 @@ impl Medium for Hops<'_, '_> {
     fn hesitation_us(&self, node: NodeId) -> u64 {
         let waits = &self.it.waits;
         let excess = waits[&node] - waits.values().copied().min().unwrap_or_default();
-        migration::seat::hesitation(excess).as_micros() as u64
+        seat::hesitation(excess).as_micros() as u64
     }
 }

@@ -7,8 +7,9 @@ use super::{Event, MS, Simulation, dpid};
 use crate::experiment::faults::{Change, Kind};
 use crate::experiment::function::PARALLEL;
 use balance::{Balancer, Moved, NodeId};
+use migration::Protocol;
 use migration::delivery::Delivery;
-use migration::ownership::{Motive, Op, Protocol};
+use state::{Motive, Op};
 
 /// The time until a node that starts has its sessions.
 const START: u64 = 1_000 * MS;

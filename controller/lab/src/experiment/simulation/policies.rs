@@ -9,8 +9,8 @@ use crate::preparation::{self, Roles};
 use balance::{
     Balancer, Decision, Demand, Input, Move, NodeId, NodeState, Relief, Reports, Settings,
 };
-use migration::ownership::Motive;
 use openflow::Dpid;
+use state::Motive;
 use std::collections::BTreeMap;
 
 /// How often nodes tell each other their load.

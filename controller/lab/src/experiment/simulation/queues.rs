@@ -2,7 +2,7 @@
 
 use crate::harness::Ledger;
 use balance::{Demand, Moved};
-use migration::seat::LongestWait;
+use seat::LongestWait;
 use std::collections::VecDeque;
 use std::time::Duration;
 

@@ -198,7 +198,7 @@ proptest! {
 
 #[test]
 fn each_pause_is_the_delay_at_the_switch() {
-    for protocol in migration::ownership::Protocol::ALL.into_iter().filter(|it| it.is_exact()) {
+    for protocol in migration::Protocol::ALL.into_iter().filter(|it| it.is_exact()) {
         let links = "delays: [{delay: 20ms}]\ndelay_log: false\nload: {rate: 500}\nmove_every: 1s";
         let row = run(&format!(
             "topology: linear,1\n{links}\ncompare: {{protocol: {protocol}}}\n{IDEAL}"

@@ -6,7 +6,7 @@ use crate::topology::Place;
 use crate::virtual_time::catch_up_path;
 use balance::NodeId;
 use consensus::Timing;
-use migration::ownership::LeaseTiming;
+use state::LeaseTiming;
 use std::ops::Range;
 use std::time::Duration;
 

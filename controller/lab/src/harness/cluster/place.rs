@@ -8,7 +8,6 @@ use std::path::Path;
 const MARGIN_BYTES: u64 = 1 << 20;
 
 /// Fails if nodes could not start below `place`.
-#[doc(hidden)]
 pub fn check_place(place: &Path) -> Result<(), Failure> {
     check(Shortage::under(place))
 }

@@ -95,7 +95,6 @@ impl VirtualSwitch {
     }
 
     /// Starts a switch that the caller has built.
-    #[doc(hidden)]
     pub fn start_from(
         switch: Switch,
         controllers: Vec<SocketAddr>,
@@ -228,7 +227,6 @@ impl VirtualSwitch {
     }
 
     /// Returns the frames that leave `port` from now on.
-    #[doc(hidden)]
     pub fn tap(&self, port: u32) -> mpsc::UnboundedReceiver<Vec<u8>> {
         let (sender, receiver) = mpsc::unbounded_channel();
         self.shared.lock().taps.insert(PortNo(port), sender);

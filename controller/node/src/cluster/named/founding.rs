@@ -102,7 +102,7 @@ fn number_among(founders: &[Founder], disk: u64) -> Option<NodeId> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::ownership::Naming;
+    use state::Naming;
     use std::hash::{DefaultHasher, Hash, Hasher};
 
     /// Machines of which the first are seeds. Each step is one answer or one decision, so answers are of any age.

@@ -1,11 +1,11 @@
 //! Tells the seeds where their cluster is, while none of them is in it. Otherwise empty ones would found another.
 
 use crate::cluster::joining::greet;
-use crate::cluster::log::Log;
-use crate::transport::security::Security;
+use baton_log::Log;
 use baton_proto::peer::{Affiliation, GreetRequest};
+use baton_transport::security::Security;
 use migration::NodeId;
-use migration::ownership::{Node, Ownership};
+use state::{Node, Ownership};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
@@ -53,7 +53,7 @@ fn is_up_in(cluster: u64, state: &Ownership, seed: &Affiliation) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::ownership::{Command, Op};
+    use state::{Command, Op};
 
     #[test]
     fn neither_a_removed_seed_nor_one_of_another_cluster_ends_the_invitations() {

@@ -21,13 +21,13 @@ pub(crate) use search::Search;
 pub(crate) use seed::Enrolments;
 
 use crate::cluster::joining::{self, Join};
-use crate::cluster::log::Log;
 use crate::cluster::member::Member;
+use baton_log::Log;
 use baton_pki::tls::Roster;
 use baton_proto::peer::Applicant;
 use consensus::Founder;
 use migration::NodeId;
-use migration::ownership::{Level, Naming, Op, Ownership, Refusal, Reply};
+use state::{Level, Naming, Op, Ownership, Refusal, Reply};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! Answers Raft's messages at a node that has no log yet, so that its former peers can report the lost disk.
 
-use crate::health::EMPTY_DISK;
+use baton_metrics::health::EMPTY_DISK;
 use std::convert::Infallible;
 use std::future::{Ready, ready};
 use std::task::{Context, Poll};

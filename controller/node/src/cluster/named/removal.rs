@@ -4,14 +4,13 @@
 //! returns later, it sets its data aside and joins under a new number. A node that an operator has removed stays out.
 
 use crate::cluster::joining;
-use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::membership;
 use crate::cluster::proposal::Requester;
-use crate::log_target;
+use baton_log::Log;
 use consensus::NamedDir;
 use migration::NodeId;
-use migration::ownership::{Life, Origin, STOPPED_TOO_LONG};
+use state::{Life, Origin, STOPPED_TOO_LONG};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -56,9 +55,9 @@ async fn remove(log: &Log, node: NodeId) {
     // This refuses a node that is up again.
     let (dead, dry_run) = (true, false);
     match membership::remove(&log.consensus, node, dead, dry_run, requester).await {
-        Ok(()) => tracing::info!(target: log_target::JOINING, %node, "a stopped node is removed"),
+        Ok(()) => tracing::info!(%node, "a stopped node is removed"),
         Err(status) => {
-            tracing::debug!(target: log_target::JOINING, %node, why = status.message(), "a stopped node cannot be removed yet");
+            tracing::debug!(%node, why = status.message(), "a stopped node cannot be removed yet");
         }
     }
 }

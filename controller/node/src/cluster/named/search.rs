@@ -4,12 +4,11 @@ use super::founding::{self, Greeting, Next};
 use super::{Enrolled, RETRY_INTERVAL, from_wire, to_wire};
 use crate::cluster::joining::{self, REPLY_TIMEOUT};
 use crate::cluster::releases::Release;
-use crate::config::ByName;
-use crate::log_target;
-use crate::transport::security::Security;
+use baton_config::ByName;
 use baton_proto::peer::seed_client::SeedClient;
 use baton_proto::peer::seed_server::{Seed, SeedServer};
 use baton_proto::peer::{EnrolReply, EnrolRequest, GreetReply, GreetRequest, peer_server};
+use baton_transport::security::Security;
 use consensus::Founder;
 use migration::NodeId;
 use parking_lot::Mutex;
@@ -98,7 +97,7 @@ impl Search {
                 Next::Wait(what) => what,
             };
             if what != reported {
-                tracing::info!(target: log_target::FOUNDING, "waiting for {what}");
+                tracing::info!("waiting for {what}");
                 reported = what;
             }
             tokio::time::sleep(RETRY_INTERVAL).await;

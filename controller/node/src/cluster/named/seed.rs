@@ -2,21 +2,21 @@
 
 use super::search::NO_CLUSTER;
 use super::{from_wire, to_wire};
-use crate::audit::{Audit, Principal};
 use crate::cluster::member::Member;
 use crate::cluster::peers::MAX_ADDRESS;
 use crate::cluster::proposal::{Requester, propose, unavailable};
 use crate::cluster::releases::Release;
 use crate::cluster::{membership, succession};
-use crate::config::is_host_port;
-use crate::metrics::Metrics;
-use crate::transport::grpc::Caller;
+use baton_config::is_host_port;
+use baton_log::audit::{Audit, Principal};
+use baton_metrics::Metrics;
 use baton_pki::certificate::{Identity, node_name};
 use baton_proto::peer::seed_server::{Seed, SeedServer};
 use baton_proto::peer::{EnrolReply, EnrolRequest, GreetReply, GreetRequest};
+use baton_transport::grpc::Caller;
 use consensus::Founder;
 use migration::NodeId;
-use migration::ownership::{Op, Ownership, Refusal};
+use state::{Op, Ownership, Refusal};
 use tonic::{Request, Response, Status};
 
 /// The service that gives numbers.

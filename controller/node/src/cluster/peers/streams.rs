@@ -3,22 +3,21 @@
 //! A release before 0.6 numbers and acknowledges nothing, so a broken stream to or from it loses what was on its way.
 
 use super::{FEW_PEERS, Peers};
-use crate::audit::Principal;
 use crate::cluster::hosts::{encode, split};
 use crate::cluster::releases::Release;
-use crate::log_target;
-use crate::registry::Command;
+use baton_log::audit::Principal;
 use baton_pki::tls::Identity;
 use baton_proto::connector;
 use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::{Ack, Busy, Envelope};
+use baton_registry::Command;
 use baton_sessions::keys::ANNOUNCE_INTERVAL;
 use migration::link::{Arrival, Inbox, Lost, Outbox};
-use migration::ownership::{Level, Migration, Ownership};
-use migration::seat::HandOver;
-use migration::{MigrationId, NodeId};
+use migration::{Migration, MigrationId, NodeId};
 use network::HostRecord;
 use parking_lot::Mutex;
+use seat::HandOver;
+use state::{Level, Ownership};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc};
@@ -112,7 +111,7 @@ impl Peers {
         let dropped =
             messages.iter().filter(|it| !matches!(it, Outgoing::Probe | Outgoing::Loss)).count();
         if dropped > 0 {
-            tracing::warn!(target: log_target::PEERS, %to, dropped, "hand-over messages dropped: the node cannot be reached");
+            tracing::warn!(%to, dropped, "hand-over messages dropped: the node cannot be reached");
             (0..dropped).for_each(|_| self.metrics.peer_dropped());
         }
         link.was_lost.notify_waiters();
@@ -227,14 +226,14 @@ async fn outbound(peers: Arc<Peers>, to: NodeId, link: Arc<Link>) {
         if let Some(address) = address.or_else(member) {
             match stream_to(&peers, to, &address, &link, &mut process).await {
                 Ok(()) => {
-                    tracing::debug!(target: log_target::PEERS, %to, "stream to a node ended");
+                    tracing::debug!(%to, "stream to a node ended");
                     // A move may wait for the next stream, so that does not wait for this check.
                     let check = check_port(Arc::clone(&peers), to, address);
                     peers.runtime.spawn(peers.consensus.tasks().named("check of a port", check));
                 }
                 Err(error) => {
                     let why = connector::why(&*error);
-                    tracing::debug!(target: log_target::PEERS, %to, %why, "no stream to a node");
+                    tracing::debug!(%to, %why, "no stream to a node");
                 }
             }
         }

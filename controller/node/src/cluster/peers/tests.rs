@@ -1,9 +1,9 @@
 //! What a node accepts from other nodes.
 
 use super::*;
-use crate::clock::Clock;
+use baton_metrics::clock::Clock;
 use migration::MigrationId;
-use migration::ownership::{Command, Level, Op};
+use state::{Command, Level, Op};
 use tempfile::TempDir;
 use tonic::Code;
 

@@ -2,7 +2,7 @@
 
 use crate::operations::clip;
 use crate::operations::file::{File, Footprint};
-use migration::ownership::Declarations;
+use state::Declarations;
 use std::collections::BTreeMap;
 
 /// Returns a warning for the first two objects in one place, and one for the first use of an undeclared group or meter.

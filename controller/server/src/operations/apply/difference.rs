@@ -2,8 +2,8 @@
 
 use crate::operations::file::{Desired, Entry};
 use baton_proto::admin::{Declaration, Declared, Difference};
-use migration::ownership::{ObjectKind, is_managed};
 use network::rules::RuleList;
+use state::{ObjectKind, is_managed};
 use std::collections::BTreeMap;
 
 /// Returns the differences as a summary and as changes. Removals have no value, and come last.

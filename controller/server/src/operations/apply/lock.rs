@@ -10,7 +10,7 @@ use crate::operations::Operations;
 use baton_node::cluster::proposal::{Requester, unavailable};
 use baton_pki::utc::unix_ms;
 use migration::NodeId;
-use migration::ownership::{AppWrite, Command, Done, Fenced, Level, Op, Ownership, Refusal};
+use state::{AppWrite, Command, Done, Fenced, Level, Op, Ownership, Refusal};
 use std::error::Error;
 use std::sync::Weak;
 use std::time::Duration;

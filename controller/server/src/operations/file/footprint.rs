@@ -1,7 +1,7 @@
 //! What an object takes and needs at its switch.
 
-use migration::ownership::ObjectKind;
 use network::declared::{Spec, Written};
+use state::ObjectKind;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Footprint {

@@ -38,12 +38,10 @@ pub use rule_flows::rules_among;
 
 use super::{Names, read_connection};
 use crate::cost;
-use baton_node::config;
-use baton_node::memory::Reservation;
 use baton_proto::admin::{
     Bond, ConnectionChange, Gateway, Placement, Policy, RuleList, StaticRoute,
 };
-use migration::ownership::{MAX_SWITCHES, ObjectKind};
+use baton_transport::memory::Reservation;
 use network::connection::Pair;
 use network::declared::{Spec, Written};
 use network::{EVERY_SWITCH, MAX_POLICY_BYTES, Mode};
@@ -54,6 +52,7 @@ use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, Deserializer, MapAccess, Visitor};
 use serde_norway::Mapping;
+use state::{MAX_SWITCHES, ObjectKind};
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use tonic::Status;
@@ -249,7 +248,7 @@ pub(crate) fn parse_within(
     let written = cost::of_yaml(text.as_bytes());
     memory.grow_to(written)?;
     let text = &json::as_yaml(text).unwrap_or_else(|| {
-        let text = config::text::tidy(text);
+        let text = baton_config::text::tidy(text);
         json::as_yaml(&text).unwrap_or(text)
     });
     let bytes = written.max(limits::alias_cost(text).map_err(Status::invalid_argument)?);
@@ -433,7 +432,7 @@ fn lists(
         if place == lists.len() {
             lists.push(
                 keys.list(for_all, ranges)
-                    .map_err(|why| format!("switch {}: {why}", config::Named(*dpid)))?,
+                    .map_err(|why| format!("switch {}: {why}", baton_config::Named(*dpid)))?,
             );
             bytes += lists[place].rules.iter().map(|rule| rule.packets.len() + 2).sum::<usize>();
         }

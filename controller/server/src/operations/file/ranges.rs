@@ -2,7 +2,7 @@
 
 use super::range_syntax::{address_range, split_ports};
 use crate::cost;
-use baton_node::memory::Reservation;
+use baton_transport::memory::Reservation;
 use ipnet::{IpSubnets, Ipv4Subnets, Ipv6Subnets};
 use network::port_range;
 use std::net::IpAddr;

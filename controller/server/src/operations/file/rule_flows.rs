@@ -2,9 +2,9 @@
 
 use super::{Desired, Entry};
 use baton_proto::admin::{Declared, RuleList};
-use migration::ownership::ObjectKind;
 use network::declared::{NoSpec, Written};
 use network::rules::MAX_RULES;
+use state::ObjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A match, and whether its packets are allowed.

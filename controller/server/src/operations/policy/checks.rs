@@ -2,14 +2,14 @@
 
 use crate::operations::declared::{BySwitch, kind_of};
 use crate::operations::{Operations, parse};
-use baton_node::config::Named;
+use baton_config::Named;
 use baton_proto::admin as proto;
-use migration::ownership::Object;
 use network::declared::{Setup, Spec, Written};
 use network::pipeline::flat;
 use network::rules::Warning;
 use network::{Assigned, EVERY_SWITCH, Policy, Vlans};
 use openflow::{Dpid, Version};
+use state::Object;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::Status;

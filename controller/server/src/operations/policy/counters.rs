@@ -3,14 +3,14 @@
 use super::wire::rule_of;
 use crate::operations::declared::states;
 use crate::operations::{Operations, offload, parse};
+use baton_metrics::RuleCounts;
 use baton_node::cluster::query::peer_of;
-use baton_node::metrics::RuleCounts;
 use baton_proto::admin as proto;
-use migration::ownership::ObjectKind;
 use network::declared::{Setup, cookie};
 use network::pipeline::{Stage, Tallies, flat, rule_at};
 use network::{EVERY_SWITCH, Policy};
 use openflow::{Dpid, FlowStats, TableId, Version};
+use state::ObjectKind;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tonic::{Code, Status};

@@ -2,10 +2,10 @@
 
 use crate::operations::{clip, parse};
 use baton_proto::admin as proto;
-use migration::ownership::MAX_SWITCHES;
 use network::rules::{Rule, RuleList, Sets, Verdict};
 use network::{Gateway, Interface, NoRouting, Policy, PolicyChange, StaticRoute};
 use openflow::Dpid;
+use state::MAX_SWITCHES;
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
 

@@ -10,7 +10,7 @@ use crate::events::TooOld;
 use baton_proto::admin as proto;
 use hosts::HostWatcher;
 use migration::NodeId;
-use migration::ownership::Ownership;
+use state::Ownership;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};

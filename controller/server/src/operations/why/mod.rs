@@ -6,7 +6,6 @@ mod sender;
 use super::policy::Intent;
 use super::{Operations, offload, parse};
 use baton_proto::admin as proto;
-use migration::ownership::ObjectKind;
 use network::Topology;
 use network::declared::{Spec, cookie};
 use network::pipeline::{Stage, Tallies, name_of};
@@ -15,6 +14,7 @@ use openflow::{
     Action, Dpid, FlowStats, GroupDesc, GroupId, Instruction, MultipartReplyBody,
     MultipartRequestBody, PortNo, TableId, key, nxm, ofctl,
 };
+use state::ObjectKind;
 use std::collections::{BTreeSet, VecDeque};
 use tables::layout::metadata::MOVES;
 use tonic::Status;

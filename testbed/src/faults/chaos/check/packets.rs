@@ -15,7 +15,6 @@ pub struct Batch<'a> {
 
 impl<'a> Batch<'a> {
     /// Returns the batch of these packet-ins and these faults.
-    #[doc(hidden)]
     pub fn new(ledger: &'a Ledger, case: &'a Case) -> Self {
         Self { ledger, case }
     }

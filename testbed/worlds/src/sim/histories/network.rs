@@ -10,13 +10,11 @@ use crate::sim::session::{Config, Effect, Io, Session};
 use crate::sim::workload::Workload;
 use baton_app::State;
 use baton_app::protocol::Input;
-use migration::NodeId;
 use migration::delivery::Delivery;
-use migration::ownership::{
-    self, AppWrite, Command, Level, MoveRequest, Op, Ownership, Protocol, Setting,
-};
+use migration::{MoveRequest, NodeId, Protocol};
 use network::declared::cookie;
 use openflow::{Dpid, PortNo, Version, ofctl};
+use state::{AppWrite, Command, Level, Op, Ownership, Setting};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use vswitch::{ConnectionId, Output, Switch};
@@ -125,7 +123,7 @@ impl Network {
             .log
             .migrations()
             .values()
-            .filter(|it| matches!(it.state, ownership::State::Done))
+            .filter(|it| matches!(it.state, migration::State::Done))
             .count();
         Record { moves, ..self.record }
     }

@@ -10,18 +10,16 @@ use crate::sim::faults::Boundary;
 use crate::sim::workload::Workload;
 use baton_app::protocol::Input;
 use bytes::Bytes;
-use migration::apps::chain::Presence;
 use migration::delivery::{Checkpoint, Gap};
 use migration::engine::{self, Engine, Outcome, Side, Standing, Terms};
-use migration::ownership::{AbortReason, Op, Ownership, State};
-use migration::seat::{
-    self, Body, Disposition, Excess, HandOver, Refused, SeatEvent, SwitchStatus,
-};
-use migration::{NodeId, Token};
+use migration::{AbortReason, NodeId, State, Token};
 use network::declared::{Target, cookie};
 use network::pipeline::Stage;
 use network::{AppEvent, Keyring, Signer, Station, Topology};
 use openflow::{Frame, GenerationId, Message, Role, Xid};
+use seat::apps::chain::Presence;
+use seat::{Body, Disposition, Excess, HandOver, Refused, SeatEvent, SwitchStatus};
+use state::{Op, Ownership};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;

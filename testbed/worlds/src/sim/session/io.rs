@@ -8,14 +8,14 @@ use crate::sim::mutant::Mutant;
 use crate::sim::workload::Activity;
 use baton_app::protocol::Input;
 use bytes::Bytes;
-use migration::apps::AppNote;
-use migration::apps::replica::Replica;
-use migration::ownership::{Op, Ownership};
-use migration::seat::{Body, Disposition, Excess, HandOver};
 use migration::{NodeId, Token};
 use network::AppEvent;
 use network::declared::Target;
 use openflow::Dpid;
+use seat::apps::AppNote;
+use seat::apps::replica::Replica;
+use seat::{Body, Disposition, Excess, HandOver};
+use state::{Op, Ownership};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -148,7 +148,7 @@ pub(in crate::sim) fn told(body: &Body) -> String {
         Body::Late(bytes) => format!("Late({} bytes)", bytes.len()),
         Body::App(AppNote::Changes(_)) => "Changes".to_owned(),
         Body::App(AppNote::Copy(_)) => "Copy".to_owned(),
-        Body::Copies(migration::seat::CopiesNote::Piece(_)) => "Copies".to_owned(),
+        Body::Copies(seat::CopiesNote::Piece(_)) => "Copies".to_owned(),
         other => format!("{other:?}"),
     }
 }

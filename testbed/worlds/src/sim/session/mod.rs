@@ -20,13 +20,13 @@ use crate::numbered::Numbered;
 use ::guest::State;
 use baton_app::protocol::Reply;
 use driver::{Driver, DriverState};
-use migration::apps::replica::Replica;
 use migration::gate::{Limit, Mode};
-use migration::seat::{self, Body, HandOver, Marker, Obstacle, Party, Reading, Seat, Settings};
 use network::Forwarding;
 use network::declared::Status;
 use openflow::channel::{self, Channel, SwitchInfo};
 use openflow::{Dpid, Frame, GenerationId, Message, TableId, Version};
+use seat::apps::replica::Replica;
+use seat::{Body, HandOver, Marker, Obstacle, Party, Reading, Seat, Settings};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

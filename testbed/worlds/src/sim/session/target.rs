@@ -1,9 +1,9 @@
 //! Completes what is declared for a switch with its setup, as a node's session does.
 
-use migration::ownership::{Level, Ownership};
 use network::declared::{Setup, Target, UserFlows};
 use network::pipeline::flat;
 use openflow::Version;
+use state::{Level, Ownership};
 use std::sync::Arc;
 
 /// The target that a session has built last.

@@ -6,8 +6,8 @@ use crate::sim::faults::Boundary;
 use crate::sim::log::{Proposer, Tenure};
 use crate::sim::node::{FIRST_BOOT, LEASE, PRESENCE_EVERY, Watch};
 use migration::NodeId;
-use migration::ownership::{Command, Op};
 use openflow::Dpid;
+use state::{Command, Op};
 use vswitch::oracle::Harm;
 
 const RENEW_EVERY: Micros = LEASE / 4;

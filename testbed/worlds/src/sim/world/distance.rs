@@ -9,7 +9,7 @@ use crate::sim::event_queue::Micros;
 use crate::sim::log::Proposer;
 use crate::sim::node::LEASE;
 use migration::NodeId;
-use migration::ownership::{LeaseTuner, Level, Op};
+use state::{LeaseTuner, Level, Op};
 use std::time::Duration;
 
 /// A rule of the timing, broken on purpose.

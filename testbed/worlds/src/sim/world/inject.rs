@@ -5,7 +5,7 @@ use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Boundary, Fault, Plan, Victim};
 use crate::sim::switch::{BarrierFault, Switch};
 use migration::NodeId;
-use migration::ownership::Level;
+use state::Level;
 use std::time::Duration;
 use vswitch::ConnectionId;
 use vswitch::oracle::{self, Harm, Span};
@@ -204,7 +204,7 @@ impl World {
         // The log's own state machine may come up behind where it was.
         let behind = self.rng.number_below(4) as usize;
         let entries = self.node(node).applied.saturating_sub(behind);
-        let mut view = migration::ownership::Ownership::default();
+        let mut view = state::Ownership::default();
         for command in &self.log.entries[..entries] {
             view.apply(command.clone());
         }

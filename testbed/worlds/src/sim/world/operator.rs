@@ -5,9 +5,9 @@ use crate::seeded::Seeded;
 use crate::sim::event_queue::Micros;
 use crate::sim::log::Proposer;
 use crate::sim::workload::Activity;
-use migration::ownership::{AbortReason, Level, MoveRequest, Op, Protocol, Rule, State};
 use migration::protocol::Probe;
-use migration::{MigrationId, NodeId};
+use migration::{AbortReason, MigrationId, MoveRequest, NodeId, Protocol, Rule, State};
+use state::{Level, Op};
 
 /// What is left to ask for, and how far the last request is.
 #[derive(Debug)]
@@ -130,8 +130,7 @@ impl World {
         let more = std::iter::repeat_n(Protocol::default(), 5)
             .chain([Protocol::ErcCheckpoint; 3])
             .filter(|_| !self.scenario.even_protocols);
-        let known: Vec<_> =
-            EXACT.into_iter().chain(more).filter(|it| it.level() <= self.scenario.level).collect();
+        let known: Vec<_> = EXACT.into_iter().chain(more).collect();
         let operator = &mut self.operators[switch];
         let rng = &mut operator.rng;
         let (wanted, rule, many) = *operator.wanted.get_or_insert_with(|| {
@@ -166,7 +165,7 @@ impl World {
     fn await_opening(&mut self, switch: usize, at: Micros, last: Option<MigrationId>) {
         let now = self.now();
         let dpid = self.switches[switch].dpid();
-        let event = |(&id, m): (&MigrationId, &migration::ownership::Migration)| {
+        let event = |(&id, m): (&MigrationId, &migration::Migration)| {
             (m.dpid == dpid && Some(id) > last).then_some(id)
         };
         let Some(id) = self.log.truth.migrations().iter().find_map(event) else {

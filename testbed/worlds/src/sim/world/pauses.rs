@@ -7,7 +7,7 @@ use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Fault, Plan};
 use crate::sim::node::{COLD_GRACE, COLD_START, GRACE, Node, PRESENCE_EVERY};
 use migration::NodeId;
-use migration::ownership::Level;
+use state::Level;
 use vswitch::oracle::{Harm, Packet, Span};
 
 /// The longest wait when nothing fails: an early marker's timeout at most.

@@ -6,8 +6,8 @@ use crate::sim::pipeline::{self, LISTS};
 use crate::sim::switch::Switch;
 use crate::sim::workload::{Activity, Workload};
 use migration::NodeId;
-use migration::ownership::Op;
 use network::pipeline::Stage;
+use state::Op;
 
 /// What is known of the pipeline at one switch, since it has started.
 #[derive(Debug, Default)]

@@ -5,9 +5,9 @@ use super::{Event, Workload, World};
 use crate::sim::declared::is_declared;
 use crate::sim::event_queue::Micros;
 use migration::delivery::Delivery;
-use migration::ownership::{Level, Op};
 use network::declared::cookie;
 use openflow::Role;
+use state::{Level, Op};
 use vswitch::ConnectionId;
 use vswitch::oracle::{Case, Mode, Promise};
 
@@ -202,7 +202,7 @@ impl World {
 
     /// Records a violation that only an exact protocol can be blamed for.
     pub(super) fn violate_if_exact(&mut self, what: String) {
-        if self.scenario.protocol.is_none_or(migration::ownership::Protocol::is_exact) {
+        if self.scenario.protocol.is_none_or(migration::Protocol::is_exact) {
             self.violate(what);
         }
     }

@@ -11,8 +11,8 @@ use crate::sim::session::{Config, Effect, Io, Kind, Session, Stamp, told};
 use crate::sim::switch::{BarrierFault, Switch};
 use bytes::Bytes;
 use migration::NodeId;
-use migration::seat::HandOver;
 use openflow::{AsyncKind, Dpid, ErrorCode, ErrorMessage, Frame, Message};
+use seat::HandOver;
 use vswitch::oracle::{self, Harm, Recipients, Span};
 use vswitch::{Change, ConnectionId, FOREIGN_MASTER, Output};
 
@@ -501,10 +501,7 @@ impl World {
         let (now, run, up) = (self.now(), self.node(to).run, self.node(to).up);
         self.trace.say(now, || format!("node {from} -> node {to}: {}", told(&message.body)));
         let Some(stream) = self.streams.get_mut(&(from, to)) else { return };
-        if !up
-            || (stream.broken_until > now
-                && self.scenario.level < migration::ownership::Level::SIXTH)
-        {
+        if !up || (stream.broken_until > now && self.scenario.level < state::Level::SIXTH) {
             return;
         }
         let (at, epoch) =

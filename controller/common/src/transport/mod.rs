@@ -1,6 +1,0 @@
-//! Connections of a node: [`listener`] accepts and limits them, [`grpc`] serves nodes and operators on them, and [`security`]
-//! defines what each port requires.
-
-pub mod grpc;
-pub mod listener;
-pub mod security;

@@ -1,0 +1,134 @@
+//! Cluster health, as one node sees it at a scrape.
+
+use super::{ByState, Reason, at_zero};
+use crate::health::conditions::{self, PROBLEM_KINDS};
+use crate::health::{Problem, Verdict, unconnected};
+use baton_proto::admin::{Condition, Tolerance};
+use parking_lot::Mutex;
+use prometheus_client::encoding::{EncodeLabelSet, EncodeMetric, MetricEncoder};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::{Registry, Unit};
+use state::Ownership;
+use std::fmt;
+use std::sync::Arc;
+
+#[derive(Debug, Default)]
+pub(super) struct Cluster {
+    verdict: Family<ByVerdict, Gauge>,
+    problems: Family<Reason, Gauge>,
+    conditions: Family<ByCondition, Gauge>,
+    failures_survived: Gauge,
+    failures_intended: Gauge,
+    switches: Family<ByState, Gauge>,
+    pub(super) certificates: Certificates,
+}
+
+impl Cluster {
+    pub(super) fn register(registry: &mut Registry) -> Self {
+        let cluster = Self::default();
+        let help = "Whether the cluster is healthy, degraded or unhealthy, as this node sees it";
+        registry.register("cluster_verdict", help, cluster.verdict.clone());
+        let help = "What is wrong in the cluster, as this node sees it";
+        registry.register("cluster_problems", help, cluster.problems.clone());
+        let help = "Problems, alarms and warnings of the cluster, as this node sees them";
+        registry.register("cluster_conditions", help, cluster.conditions.clone());
+        at_zero(&cluster.conditions, conditions::kinds().map(|kind| ByCondition { kind }));
+        let help = "Voters that can fail now without the loss of the majority";
+        registry.register("cluster_tolerance", help, cluster.failures_survived.clone());
+        let help = "Voters that can fail while all members work";
+        registry.register("cluster_tolerance_intended", help, cluster.failures_intended.clone());
+        let help = "Switches that the cluster knows, as this node sees them";
+        registry.register("switches", help, cluster.switches.clone());
+        let help = "Time until a certificate in use ends";
+        let certificates = cluster.certificates.clone();
+        registry.register_with_unit("certificate_remaining", help, Unit::Seconds, certificates);
+        at_zero(&cluster.verdict, VERDICTS.map(|it| ByVerdict { verdict: it.name() }));
+        at_zero(&cluster.problems, PROBLEM_KINDS.map(|reason| Reason { reason }));
+        at_zero(
+            &cluster.switches,
+            ["served", "orphaned", "unreachable"].map(|state| ByState { state }),
+        );
+        cluster
+    }
+
+    pub(super) fn show(&self, verdict: Verdict, problems: &[Problem], state: &Ownership) {
+        for one in VERDICTS {
+            let is_it = one == verdict;
+            self.verdict.get_or_create(&ByVerdict { verdict: one.name() }).set(is_it.into());
+        }
+        for reason in PROBLEM_KINDS {
+            let count =
+                problems.iter().filter(|problem| conditions::kind(problem) == reason).count();
+            self.problems.get_or_create(&Reason { reason }).set(gauge(count));
+        }
+        let (orphaned, unreachable) = (state.orphans().count(), unconnected(state).count());
+        let served = state.switches().len().saturating_sub(orphaned + unreachable);
+        for (what, count) in
+            [("served", served), ("orphaned", orphaned), ("unreachable", unreachable)]
+        {
+            self.switches.get_or_create(&ByState { state: what }).set(gauge(count));
+        }
+    }
+}
+
+impl super::Metrics {
+    /// Notes what needs attention, and how many failures the cluster survives.
+    pub fn conditions(&self, present: &[Condition], tolerance: Tolerance) {
+        let cluster = &self.0.cluster;
+        for kind in conditions::kinds() {
+            let count = present.iter().filter(|condition| condition.kind == kind).count();
+            cluster.conditions.get_or_create(&ByCondition { kind }).set(gauge(count));
+        }
+        cluster.failures_survived.set(tolerance.failures.into());
+        cluster.failures_intended.set(tolerance.intended.into());
+    }
+}
+
+const VERDICTS: [Verdict; 3] = [Verdict::Healthy, Verdict::Degraded, Verdict::Unhealthy];
+
+fn gauge(count: usize) -> i64 {
+    i64::try_from(count).unwrap_or(i64::MAX)
+}
+
+/// The node's current certificates; replaced ones disappear at the next scrape.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Certificates(Arc<Mutex<Vec<(Certificate, i64)>>>);
+
+impl Certificates {
+    pub(super) fn show(&self, left: impl IntoIterator<Item = (String, i64)>) {
+        let left = left.into_iter().map(|(certificate, left)| (Certificate { certificate }, left));
+        *self.0.lock() = left.collect();
+    }
+}
+
+impl EncodeMetric for Certificates {
+    fn encode(&self, mut encoder: MetricEncoder<'_>) -> Result<(), fmt::Error> {
+        let shown = self.0.lock();
+        shown.iter().try_for_each(|(label, left)| encoder.encode_family(label)?.encode_gauge(left))
+    }
+
+    fn metric_type(&self) -> MetricType {
+        MetricType::Gauge
+    }
+
+    fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
+    }
+}
+
+#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
+struct ByCondition {
+    kind: &'static str,
+}
+
+#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
+struct ByVerdict {
+    verdict: &'static str,
+}
+
+#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
+struct Certificate {
+    certificate: String,
+}

@@ -1,0 +1,89 @@
+//! The stream of accepted connections that a gRPC server consumes.
+
+use super::accepted::Accepted;
+use crate::listener::{Connection, Eviction, Listener, Transport};
+use baton_pki::tls::ServerSettings;
+use consensus::Tasks;
+use platform::net::{TcpListener, TcpStream};
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use tokio_stream::{Stream, StreamExt};
+
+/// Returns the connections that `listener` accepts on `socket`, until the stream is dropped.
+///
+/// Handshakes run on `runtime`; connections then move to the consumer's runtime. `tls` is called for each connection, and returns
+/// `None` for plain text.
+pub fn incoming<F>(
+    listener: Arc<Listener>,
+    socket: tokio::net::TcpListener,
+    tls: F,
+    runtime: &Handle,
+) -> impl Stream<Item = Result<Accepted, Infallible>> + Unpin + use<F>
+where
+    F: Fn() -> Option<ServerSettings> + Send + Sync + 'static,
+{
+    incoming_on(listener, socket.into(), tls, runtime)
+}
+
+/// Does the same as [`incoming`] on a port that may be simulated.
+pub fn incoming_on<F>(
+    listener: Arc<Listener>,
+    socket: TcpListener,
+    tls: F,
+    runtime: &Handle,
+) -> impl Stream<Item = Result<Accepted, Infallible>> + Unpin + use<F>
+where
+    F: Fn() -> Option<ServerSettings> + Send + Sync + 'static,
+{
+    let (server, connections) = mpsc::channel(1);
+    let accepting = runtime.spawn(async move {
+        let handle = {
+            let server = server.clone();
+            move |stream, connection, eviction| {
+                handle(stream, connection, eviction, tls(), server.clone())
+            }
+        };
+        tokio::select! {
+            () = listener.open_on(socket, handle) => {}
+            () = server.closed() => {}
+        }
+    });
+    // A panic of the listener continues in the server, which is supervised.
+    let end = tokio_stream::once(accepting).then(|task| Box::pin(Tasks::join(task)));
+    ReceiverStream::new(connections).filter_map(reregister).chain(end.filter_map(|()| None))
+}
+
+/// A connection after its handshake.
+type Arrival = (Transport, Connection, Eviction);
+
+async fn handle(
+    stream: TcpStream,
+    connection: Connection,
+    mut eviction: Eviction,
+    tls: Option<ServerSettings>,
+    server: mpsc::Sender<Arrival>,
+) {
+    match connection.handshake(stream, &mut eviction, tls, FIRST_BYTE_TIMEOUT).await {
+        // Sending fails only if the server has stopped.
+        Ok(transport) => drop(server.send((transport, connection, eviction)).await),
+        Err(why) => connection.refuse(&why),
+    }
+}
+
+fn reregister(
+    (mut transport, connection, eviction): Arrival,
+) -> Option<Result<Accepted, Infallible>> {
+    let address = connection.address();
+    if let Err(error) = transport.reregister() {
+        tracing::warn!(%address, %error, "cannot move a connection to its runtime");
+        return None;
+    }
+    Some(Ok(Accepted::new(transport, connection, eviction)))
+}
+
+/// HTTP/2 clients send first in plain text (RFC 9113 §3.4). After this time a silent connection goes to the server anyway.
+const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(5);
