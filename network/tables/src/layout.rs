@@ -1,6 +1,7 @@
 //! Every cookie, table, priority, register, meter, group and zone that Baton takes at a switch.
 //!
 //! Switches keep these numbers across upgrades, so none may change. A test writes `docs/layout.md` from this file.
+//! That page lists a number in its last table if the number's comment begins with "Reserved".
 
 use openflow::{Key, MeterId, nxm};
 
@@ -59,11 +60,11 @@ layout! {
     tables {
         /// Free for applications. Baton accepts their flows up to table 199.
         APPLICATIONS: Span<u8> = span(0, 189);
-        /// Reserved for upgrades: the service `addresses`.
+        /// Reserved for old flows of the service `addresses`.
         ADDRESSES: u8 = 190;
-        /// Reserved for upgrades: the service `chains`.
+        /// Reserved for old flows of the service `chains`.
         CHAINS: Span<u8> = span(191, 194);
-        /// Reserved for upgrades: the service `multicast`.
+        /// Reserved for old flows of the service `multicast`.
         MULTICAST: Span<u8> = span(195, 199);
         /// The inner steps of the pipeline. A step whose table a declared flow uses takes a free one from 213 down.
         STEPS: Span<u8> = span(215, 238);
@@ -82,17 +83,17 @@ layout! {
         FORWARDING: u16 = 10;
         /// Connections.
         CONNECTIONS: u16 = 20;
-        /// Reserved for upgrades: the service `schedules`.
+        /// Reserved for old flows of the service `schedules`.
         SCHEDULES: u16 = 35_000;
-        /// Reserved for upgrades: the service `multicast`.
+        /// Reserved for old flows of the service `multicast`.
         MULTICAST: Span<u16> = span(36_000, 36_004);
-        /// Reserved for upgrades: the service `chains`, for frames that enter a chain.
+        /// Reserved for old flows of the service `chains`, for frames that enter a chain.
         CHAINS: Span<u16> = span(37_000, 37_001);
-        /// Reserved for upgrades: the service `moves`.
+        /// Reserved for old flows of the service `moves`.
         MOVES: Span<u16> = span(38_000, 38_001);
-        /// Reserved for upgrades: the service `addresses`.
+        /// Reserved for old flows of the service `addresses`.
         ADDRESSES: Span<u16> = span(39_000, 39_004);
-        /// Reserved for upgrades: the service `chains`, for frames on their way through a chain.
+        /// Reserved for old flows of the service `chains`, for frames on their way through a chain.
         IN_CHAINS: Span<u16> = span(39_500, 39_503);
         /// The flow that leads to the services.
         SERVICES: u16 = 39_504;
@@ -104,19 +105,19 @@ layout! {
 
     /// Only Open vSwitch has registers. `reg0` to `reg8` are free.
     registers {
-        /// Reserved for upgrades: the next hop of the service `multicast`.
+        /// Reserved for old flows of the service `multicast`: the next hop.
         NEXT_HOP: &str = "reg9";
         /// Services with flows of their own: the frame's VLAN.
         VLAN: &str = "reg10";
-        /// The service `chains`: the list of classes that is in force.
+        /// The service `chains`: the active list of classes.
         CLASSES: &str = "reg11";
-        /// Reserved for upgrades: the service `addresses` has not seen the packet.
+        /// Reserved for old flows of the service `addresses`: it has not seen the packet.
         ADDRESSES: Mark = Mark { unseen: "reg12=0/1", set: "load:1->NXM_NX_REG12[0]" };
-        /// Reserved for upgrades: the service `chains` has not seen the packet.
+        /// Reserved for old flows of the service `chains`: it has not seen the packet.
         CHAINS: Mark = Mark { unseen: "reg12=0/2", set: "load:1->NXM_NX_REG12[1]" };
-        /// Reserved for upgrades: the service `moves` has not seen the packet.
+        /// Reserved for old flows of the service `moves`: it has not seen the packet.
         MOVES: Mark = Mark { unseen: "reg12=0/4", set: "load:1->NXM_NX_REG12[2]" };
-        /// Reserved for upgrades: the service `multicast` has not seen the packet.
+        /// Reserved for old flows of the service `multicast`: it has not seen the packet.
         MULTICAST: Mark = Mark { unseen: "reg12=0/8", set: "load:1->NXM_NX_REG12[3]" };
         /// Access rules: the sets that have a packet's source, and in `reg11` those that have its destination.
         SETS: Key<u32> = nxm::REG9;
@@ -124,7 +125,7 @@ layout! {
         FLAGS: Key<u32> = nxm::REG12;
         /// The pipeline: a connection's zone, a port, or a set of ports.
         ARGUMENT: Key<u32> = nxm::REG13;
-        /// The pipeline: the list of rules that is in force.
+        /// The pipeline: the active list of rules.
         LIST: Key<u32> = nxm::REG14;
         /// The pipeline: the VLAN in bits 0 to 11, whether that is not 0 in bit 12, and flags above.
         STATE: Key<u32> = nxm::REG15;
@@ -134,7 +135,7 @@ layout! {
     metadata {
         /// The service `addresses`: the answer to a health check.
         ADDRESSES: u64 = 0xba5e_0001 << 32;
-        /// The service `moves`: a held frame. The low bits are the number of the move.
+        /// The service `moves`: a held frame. The low bits are the number of the host move.
         MOVES: Span<u64> = span(0xba5e_0002 << 32, (0xba5e_0003 << 32) - 1);
         /// The service `chains`: ARP and neighbour discovery from a middlebox.
         CHAINS: u64 = 0xba5e_0003 << 32;
@@ -142,7 +143,7 @@ layout! {
 
     /// Groups have no cookie. Baton leaves a group alone that it has not installed.
     groups {
-        /// Reserved for upgrades: the service `addresses`.
+        /// Reserved for old groups of the service `addresses`.
         ADDRESSES: Span<u32> = span(0xa000_0000, 0xa7ff_ffff);
         /// Protected connections.
         CONNECTIONS: Span<u32> = span(0xb000_0000, 0xb7ff_ffff);

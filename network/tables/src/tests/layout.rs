@@ -77,21 +77,40 @@ const INTRODUCTION: &str = "# Layout of a switch's tables
 
 This page lists the numbers that Baton takes at a switch. Keep other programs away from them. `baton switch dump s1` names the owner of each flow.
 
-<!-- Written from tables/src/layout.rs by: BLESS=1 cargo test -p tables layout -->
+<!-- Written from network/tables/src/layout.rs by: BLESS=1 cargo test -p tables layout -->
+";
+
+const RESERVED: &str = "
+## Reserved numbers
+
+A switch may still have old flows and groups of the services with these numbers, so do not use them for your own.
+
+| kind | values |
+|---|---|
 ";
 
 #[test]
 fn the_page_has_the_layout() {
     let mut page = INTRODUCTION.to_owned();
+    let mut reserved_table = RESERVED.to_owned();
     for (kind, about, entries) in KINDS {
         let about: Vec<_> = about.iter().map(|line| line.trim()).collect();
         let (initial, rest) = kind.split_at(1);
         page += &format!("\n## {}{rest}\n\n{}\n\n", initial.to_uppercase(), about.join("\n"));
         page += "| value | use |\n|---|---|\n";
+        let mut reserved = Vec::new();
         for (entry, owner) in *entries {
-            page += &format!("| {} |{owner} |\n", entry.text());
+            if owner.starts_with(" Reserved") {
+                reserved.push(entry.text());
+            } else {
+                page += &format!("| {} |{owner} |\n", entry.text());
+            }
+        }
+        if !reserved.is_empty() {
+            reserved_table += &format!("| {kind} | {} |\n", reserved.join(", "));
         }
     }
+    page += &reserved_table;
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/layout.md");
     if std::env::var_os("BLESS").is_some() {
         std::fs::write(&path, &page).unwrap();
