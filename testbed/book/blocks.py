@@ -31,7 +31,6 @@ TESTS: dict[str, dict[str, int]] = {
     "testbed/book/figures.sh": {"docs/results.md": 8, "docs/results.md#The papers' studies": 1, "docs/testing.md": 1},
     "testbed/book/operations.sh": {
         "docs/backups.md#Save": 1,
-        "docs/backups.md#Restore": 1,
         "docs/certificates.md#People": 2,
         "docs/cli.md#See what happens": 1,
         "docs/cli.md#In a browser": 1,
@@ -42,6 +41,7 @@ TESTS: dict[str, dict[str, int]] = {
         "docs/membership.md#Add a node": 1,
         "docs/membership.md#Replace a dead node": 1,
         "docs/membership.md#Move a node to another address": 1,
+        "docs/recovery.md#Restore": 1,
     },
     "testbed/docker.sh": {"docs/docker.md": 3},
     "testbed/guests/recipes.sh": {"docs/guests.md": 2},

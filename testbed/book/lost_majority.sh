@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# For docs/backups.md: starts three named nodes, saves cluster.snapshot, and empties the disks of two.
+# For docs/recovery.md: starts three named nodes, saves cluster.snapshot, and empties the disks of two.
 
 port=6650
 pids=()

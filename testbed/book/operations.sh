@@ -104,7 +104,7 @@ crash 1 2 4 5
 rm -r data?
 for id in 1 2 3; do
     cp node$id.toml node.toml
-    run backups.md Restore
+    run recovery.md Restore
     start "baton run --config node$id.toml"
 done
 wait_until 60 baton switch show s1

@@ -1,4 +1,4 @@
-//! Changes of the members and of their disks, as `docs/membership.md` and `docs/backups.md` describe them.
+//! Changes of the members and of their disks, as `docs/membership.md` and `docs/recovery.md` describe them.
 
 use super::Action;
 use crate::cluster::{copy_disk, erase_disk};
