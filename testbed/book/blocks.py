@@ -53,7 +53,7 @@ TESTS: dict[str, dict[str, int]] = {
     "testbed/tests/cluster/balance.rs": {"docs/balancing.md#Balance the load": 1},
     "testbed/tests/cluster/declared.rs": {"docs/rules.md": 1},
     "testbed/tests/cluster/experiments.rs": {"docs/experiments.md#From a topology to a figure": 1},
-    "testbed/tests/cluster/placement.rs": {"docs/balancing.md#Rules": 1, "docs/balancing.md#Move a group": 1},
+    "testbed/tests/cluster/placement.rs": {"docs/balancing.md#Rules": 1, "docs/balancing.md#Migrate a group": 1},
     "testbed/tests/cluster/rest.rs": {"docs/api.md": 3},
     "testbed/book/tutorial.sh": {"docs/applications.md": 1},
 }

@@ -57,7 +57,7 @@ async fn a_group_moves_under_load_and_has_one_way_back() {
         expect(&lab.cluster, &format!("migrate {switch} --to 1"), DONE).await;
     }
     lab.set_rate(100);
-    run(chapter(PAGE, "Move a group"), &std::env::temp_dir(), &lab.cluster.admin()).await;
+    run(chapter(PAGE, "Migrate a group"), &std::env::temp_dir(), &lab.cluster.admin()).await;
     assert_eq!(masters(&lab,)[1..], [2, 2, 1, 1, 1]);
     until_printed(&lab, "switch history s5", "group 1: closer to them").await;
     exactly_once(&lab).await;
