@@ -26,7 +26,7 @@ use openraft::BasicNode;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::base::BoxFuture;
 use openraft::errors::{Fatal, InitializeError, RaftError};
-use state::{Command, Level, Ownership, Refusal, Reply};
+use state::{Command, Ownership, Reply};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -139,6 +139,8 @@ impl Consensus {
             leader_ended: Notify::new(),
             started: clock::Instant::now(),
             waits_for: Mutex::default(),
+            releases: Default::default(),
+            raising: Default::default(),
             too_old: watch::Sender::default(),
         });
         if !core.identity.may_found() {
@@ -202,10 +204,6 @@ impl Consensus {
 
     /// Makes `node` the leader, or only checks that it is in contact.
     pub async fn move_leadership(&self, node: NodeId, dry_run: bool) -> Result<(), ProposeError> {
-        let (needs, level) = (Level::FOURTH, self.read(Ownership::level));
-        if level < needs {
-            return Err(ProposeError::Refused(Refusal::NeedsLevel { needs, level }.to_string()));
-        }
         self.core.ask(Ask::Lead { node, dry_run }).await.map(drop)
     }
 
@@ -340,7 +338,7 @@ impl Consensus {
         self.core.fixed
     }
 
-    /// Returns what this node and the nodes in contact have measured. Releases before 0.3 report nothing.
+    /// Returns what this node and the nodes in contact have measured.
     pub fn delays(&self) -> BTreeMap<NodeId, Delays> {
         self.core.delays()
     }

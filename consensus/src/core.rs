@@ -50,6 +50,9 @@ pub(crate) struct Core {
     pub(crate) tenure: Mutex<Option<Tenure>>,
     /// Held while the membership changes, so that no change rests on an outdated one.
     pub(crate) changing: tokio::sync::Mutex<()>,
+    /// Held while the leader raises a log that is below the live levels.
+    pub(crate) raising: tokio::sync::Mutex<()>,
+    pub(crate) releases: crate::releases::Releases,
     /// Held during a trial commit.
     pub(crate) proving: tokio::sync::Mutex<()>,
     /// The sets of voters, and since when this node knows them.
@@ -267,6 +270,7 @@ impl Core {
         let mut unreachable = self.peers.unreachable();
         unreachable.retain(|node, _| members.contains_key(node));
         let objection = self.progress().objection.clone().filter(|_| !self.lease.is_valid());
+        let outdated = self.releases.obstacle().filter(|_| !self.lease.is_valid());
         let tenure = self.tenure();
         let silence = |tenure: &Tenure| self.silence(tenure, others(), membership, now);
         Status {
@@ -282,7 +286,7 @@ impl Core {
             unreachable,
             unled_for: self.unled_for(),
             moved_to,
-            waits_for: self.waits_for().clone().or(objection),
+            waits_for: outdated.or(self.waits_for().clone()).or(objection),
             members,
         }
     }

@@ -23,7 +23,7 @@ pub struct Delays {
     pub leases_lapsed: u64,
     /// For how long its oldest unfinished sync has run.
     pub pending_sync: Duration,
-    /// The last entry on its disk, as the leader knows it. A leader before release 0.4 does not tell.
+    /// The last entry on its disk, as the leader knows it.
     pub stored: Option<u64>,
 }
 

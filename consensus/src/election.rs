@@ -240,6 +240,11 @@ impl Core {
         let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer in time")));
         peer.note(answer.as_ref());
         let mut answer = answer?;
+        if self.peers.level() < state::Level::OLDEST_LIVE
+            && !self.releases.is_recent(voter, &answer.get_ref().release)
+        {
+            return Err(Status::failed_precondition("it may run a release before 0.6"));
+        }
         let knowledge = answer.get_mut().knowledge.take();
         let answer: VoteResponse<TypeConfig> = client::open(answer)?;
         // A node that has had a lease asks for votes only after a failure. A new one has nothing else to measure.

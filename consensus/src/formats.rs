@@ -1,6 +1,6 @@
 //! Checks the types that this crate stores and sends against the released formats.
 
-use crate::raft_wire::{AppendEntriesResponse, Replicated, VoteRequest};
+use crate::raft_wire::{Replicated, VoteRequest};
 use crate::types::{Entry, LogId, SnapshotMeta, TypeConfig, Vote};
 use crate::wire::{Ask, Refusal, Renew, Renewed, SnapshotHead};
 use formats::Formats;
@@ -21,7 +21,6 @@ fn formats() {
         .with::<SnapshotMeta>("snapshot description");
     let sent = stored
         .with::<AppendEntriesRequest<TypeConfig>>("append")
-        .with::<AppendEntriesResponse>("append answer")
         .with::<Replicated>("replicate answer")
         .with::<VoteRequest>("vote request")
         .with::<VoteResponse<TypeConfig>>("vote answer")

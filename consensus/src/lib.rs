@@ -38,6 +38,7 @@ mod progress;
 mod propose;
 mod raft_wire;
 mod recovery;
+mod releases;
 mod renewal;
 mod runs;
 mod set_back;

@@ -44,15 +44,15 @@ impl Core {
         let target = self.voters_after(Some(node), replaces);
         let votes = target.contains(&node.0) && self.configs() == [target.clone()];
         if votes && known == Some(&address) && replaces.is_none() {
-            return Ok(self.changed(target));
+            return Ok(Answer::Voters(target));
         }
-        // Where votes move, a plain join needs no new voters: they can follow later.
-        let needs_quorum = replaces.is_some() || !self.moves_votes();
+        // A plain join needs no new voters: they can follow later.
+        let needs_quorum = replaces.is_some();
         if needs_quorum {
             self.keeps_quorum(&target, Some(node))?;
         }
         if dry_run {
-            return Ok(self.changed(target));
+            return Ok(Answer::Voters(target));
         }
         if known != Some(&address) {
             if let Some(known) = known {
@@ -74,7 +74,7 @@ impl Core {
         match self.keeps_quorum(&target, Some(node)) {
             Ok(()) => self.change(target, replaces).await,
             Err(refusal) if needs_quorum => Err(refusal),
-            Err(_) => Ok(self.changed(self.electorate().voters())),
+            Err(_) => Ok(Answer::Voters(self.electorate().voters())),
         }
     }
 
@@ -82,9 +82,6 @@ impl Core {
     fn voters_after(&self, added: Option<NodeId>, removed: Option<NodeId>) -> Voters {
         let mut electorate = self.electorate();
         electorate.0.retain(|id, _| Some(NodeId(*id)) != removed);
-        if !self.moves_votes() {
-            return electorate.voters().into_iter().chain(added.map(|node| node.0)).collect();
-        }
         if let Some(added) = added {
             let new = Candidate { votes: false, condition: Condition::Ready, region: None };
             electorate.0.entry(added.0).or_insert(new).condition = Condition::Ready;
@@ -99,11 +96,7 @@ impl Core {
             let change = ChangeMembers::RemoveNodes(BTreeSet::from([node.0]));
             self.raft.change_membership(change, true).await.map_err(write_refusal)?;
         }
-        Ok(self.changed(voters))
-    }
-
-    fn changed(&self, voters: Voters) -> Answer {
-        if self.moves_votes() { Answer::Voters(voters) } else { Answer::Changed }
+        Ok(Answer::Voters(voters))
     }
 
     /// Refuses a newcomer whose id or address is in use, or that has lost its votes.
@@ -169,7 +162,7 @@ impl Core {
         let target = self.voters_after(None, Some(node));
         self.keeps_quorum(&target, None)?;
         if dry_run {
-            return Ok(self.changed(target));
+            return Ok(Answer::Voters(target));
         }
         if node == self.node {
             self.resign().await;

@@ -13,7 +13,7 @@ use openraft::errors::{
     ChangeMembershipError, ClientWriteError, ForwardToLeader, LinearizableReadError, RaftError,
 };
 use openraft::raft::linearizable_read::LinearizerOption;
-use state::{Op, Reply};
+use state::{Command, Level, Op, Reply};
 use std::time::{Duration, Instant};
 use tokio::time::{timeout, timeout_at};
 use tonic::Code;
@@ -146,6 +146,7 @@ impl Core {
         if self.progress().is_aside {
             return Err(Refusal::NotLeader(None));
         }
+        self.raise_to_live_level().await?;
         match ask {
             Ask::Propose(command) => self.write(Proposal(command)).await,
             Ask::ReadIndex => self.read_index().await,
@@ -153,6 +154,29 @@ impl Core {
             Ask::Lead { node, dry_run } => self.lead(node, dry_run).await,
             Ask::RemoveNode { node, dry_run } => self.remove_node(node, dry_run).await,
         }
+    }
+
+    /// Raises a new cluster to this release's level, and one from an earlier release to the last release's.
+    ///
+    /// No member is asked: the majority that has elected this node runs at least the last release ([`crate::releases`]).
+    async fn raise_to_live_level(&self) -> Result<(), Refusal> {
+        let is_live = || self.state.read().state.level() >= Level::OLDEST_LIVE;
+        if is_live() {
+            return Ok(());
+        }
+        let _raising = self.raising.lock().await;
+        // A leader knows the level once it has applied the entries before its own.
+        self.settled_leadership().ok_or(Refusal::NotLeader(None))?;
+        if is_live() {
+            return Ok(());
+        }
+        let is_new = self.state.read().state.nodes().is_empty();
+        let level = if is_new { Level::NEWEST } else { Level::OLDEST_LIVE };
+        let raise = Command { actor: String::new(), at_ms: 0, origin: None, op: Op::Raise(level) };
+        // Whatever becomes of the raise, the request that waits for it has had no effect.
+        self.write(Proposal(raise)).await.map_err(|_| Refusal::NotLeader(None))?;
+        tracing::info!(cluster_level = %level, "the cluster's level is raised");
+        Ok(())
     }
 
     /// Answers a command that some members of the cluster do not know yet.

@@ -1,7 +1,7 @@
 //! The released forms of those Raft messages that openraft encodes otherwise, or not at all.
 
 use crate::types::{LogId, TypeConfig, Vote};
-use openraft::raft::{self, AppendError, AppendResult, StreamAppendError};
+use openraft::raft::{self, StreamAppendError};
 use serde::{Deserialize, Serialize};
 
 /// A request for a vote or a pre-vote.
@@ -28,23 +28,3 @@ impl From<raft::VoteRequest<TypeConfig>> for VoteRequest {
 
 /// An answer in the stream of `Replicate`: the last entry that matches, or why none does.
 pub(crate) type Replicated = Result<Option<LogId>, StreamAppendError<TypeConfig>>;
-
-/// The answer to `Append`.
-#[derive(Debug, Deserialize, Serialize)]
-pub(crate) enum AppendEntriesResponse {
-    Success,
-    /// Never sent. It keeps the numbers of the later variants.
-    PartialSuccess(Option<LogId>),
-    Conflict,
-    HigherVote(Vote),
-}
-
-impl From<AppendResult<TypeConfig>> for AppendEntriesResponse {
-    fn from(result: AppendResult<TypeConfig>) -> Self {
-        match result {
-            Ok(_) => Self::Success,
-            Err(AppendError::Conflict { .. }) => Self::Conflict,
-            Err(AppendError::HigherVote(vote)) => Self::HigherVote(vote),
-        }
-    }
-}

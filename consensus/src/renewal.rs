@@ -12,7 +12,6 @@ use crate::types::LeaderId;
 use crate::wire::{self, Renew, Renewed};
 use migration::NodeId;
 use openraft::async_runtime::watch::WatchReceiver;
-use state::Level;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -170,17 +169,9 @@ impl Renewer {
         let renew = Renew { promise, echo, since_others_ns };
         let delays = peer.delays.insert(self.core.own_delays().to_wire(self.core.node));
         delays.awaits_probe = self.core.is_probe_overdue(leader);
-        let answer = if self.core.state.read().state.level() >= Level::SECOND {
-            let (answer, stream) =
-                RequestStream::ask(self.stream.take(), peer, Topic::Renewals, &renew).await?;
-            self.stream = Some(stream);
-            answer
-        } else {
-            let sealed = peer.seal(&renew)?;
-            let answer = peer.client.renew(sealed).await;
-            peer.note(answer.as_ref());
-            answer?.into_inner()
-        };
+        let (answer, stream) =
+            RequestStream::ask(self.stream.take(), peer, Topic::Renewals, &renew).await?;
+        self.stream = Some(stream);
         let renewed = wire::decode(&answer.payload)?;
         if let Renewed::Granted { committed, .. } = renewed
             && !answer.delays.is_empty()

@@ -11,7 +11,7 @@ use crate::delays::{Delays, Inputs};
 use crate::wire::Ask;
 use migration::NodeId;
 use openraft::async_runtime::watch::WatchReceiver;
-use state::{Command, LeaseTiming, LeaseTuner, Level, Op};
+use state::{Command, LeaseTiming, LeaseTuner, Op};
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -88,9 +88,7 @@ pub(crate) async fn run(core: Arc<Core>) {
     while leaders.wait_for(|leader| leader.is_me).await.is_ok() {
         core.rest(TUNE_INTERVAL).await;
         let Some(leader) = core.settled_leadership() else { continue };
-        if core.state.read().state.level() < Level::THIRD {
-            continue;
-        }
+
         tuning.take_if(|(of, _)| *of != leader);
         let new = || (leader, LeaseTuner::new(core.configured.lease, core.shrink_after));
         let (_, tuner) = tuning.get_or_insert_with(new);

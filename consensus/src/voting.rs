@@ -1,6 +1,4 @@
 //! The leader's side of [`crate::votes`]: it watches the members, and moves votes and the leadership.
-//!
-//! Older releases serve only while they vote. So every member votes until the cluster is at the fourth level.
 
 use crate::clock::Instant;
 use crate::core::Core;
@@ -10,7 +8,7 @@ use crate::wire::{Answer, Refusal};
 use migration::NodeId;
 use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver;
-use state::{Level, Life};
+use state::Life;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -20,7 +18,7 @@ pub(crate) async fn run(core: Arc<Core>) {
     let mut leaders = core.leader.subscribe();
     while leaders.wait_for(|leader| leader.is_me).await.is_ok() {
         core.rest(ROUND_INTERVAL).await;
-        if !core.moves_votes() || !core.has_choice() || core.settled_leadership().is_none() {
+        if !core.has_choice() || core.settled_leadership().is_none() {
             continue;
         }
         let _changing = core.changing.lock().await;
@@ -36,11 +34,6 @@ pub(crate) async fn run(core: Arc<Core>) {
 }
 
 impl Core {
-    /// Returns whether members may serve without a vote.
-    pub(crate) fn moves_votes(&self) -> bool {
-        self.state.read().state.level() >= Level::FOURTH
-    }
-
     /// Returns false for a small cluster in which all vote.
     fn has_choice(&self) -> bool {
         let members = self.server().membership_config.nodes().count();
@@ -90,8 +83,7 @@ impl Core {
         if self.configs() == std::slice::from_ref(voters) {
             return Ok(());
         }
-        let (change, others_stay) =
-            (ChangeMembers::ReplaceAllVoters(voters.clone()), self.moves_votes());
+        let (change, others_stay) = (ChangeMembers::ReplaceAllVoters(voters.clone()), true);
         self.raft.change_membership(change, others_stay).await.map_err(write_refusal)?;
         tracing::info!(?voters, "the votes have moved");
         Ok(())
@@ -104,7 +96,7 @@ impl Core {
             let living =
                 self.state.read().state.nodes().values().filter(|node| node.is_up()).count();
             let votes = self.configs().iter().any(|voters| voters.contains(&self.node.0));
-            if !votes || living < MIN_VOTERS || !self.moves_votes() || !self.has_choice() {
+            if !votes || living < MIN_VOTERS || !self.has_choice() {
                 return;
             }
             if let Ok(Err(_)) = timeout(ROUND_INTERVAL, changes.changed()).await {

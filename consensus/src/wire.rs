@@ -19,7 +19,7 @@ pub(crate) enum Ask {
     AddNode(Newcomer),
     /// Remove a node, or only check the removal.
     RemoveNode { node: NodeId, dry_run: bool },
-    /// Make a node the leader, or only check that; from the fourth level on.
+    /// Make a node the leader, or only check that.
     Lead { node: NodeId, dry_run: bool },
 }
 
@@ -46,7 +46,7 @@ pub(crate) enum Answer {
     Changed,
     /// The newcomer lacks this many entries of the log.
     CatchingUp(u64),
-    /// The membership has changed, and these vote; from the fourth level on.
+    /// The membership has changed, and these vote.
     Voters(crate::votes::Voters),
 }
 

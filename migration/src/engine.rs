@@ -24,7 +24,7 @@ mod cost;
 mod event;
 mod keeper;
 mod log;
-mod reminders;
+
 mod steps;
 #[cfg(test)]
 mod tests;
@@ -34,7 +34,7 @@ pub use crate::protocol::{Barrier, Side};
 pub use cost::{Cost, Hops};
 pub use event::{Action, Event, Outcome, PeerMessage, Proposal, Standing, SwitchEvent, Timer};
 
-use crate::protocol::{Fact, Step, Table};
+use crate::protocol::{Fact, Table};
 use crate::{AbortReason, Migration, MigrationId, NodeId, Protocol, Rule as Choice, Token};
 use candidates::Candidate;
 use openflow::Role;
@@ -59,15 +59,15 @@ pub struct Engine {
     proposed: Option<Proposal>,
     /// The role that it has asked for with its token, while the switch has not granted it.
     asked: Option<Role>,
-    /// At a source: its last word to the target, which may have been lost.
-    last_word: Option<Step>,
+    /// At a source: whether it has told the target to take over.
+    has_handed_over: bool,
     /// At the winner: who holds packet-ins back besides, until the log or that node says otherwise.
     keeper: Option<NodeId>,
     /// At a source: the winners that wait for what is held back here. It may have yet to read of them.
     asked_by: BTreeSet<NodeId>,
     /// How often it has waited in vain for another party's word.
     waited: u8,
-    reminders: Option<reminders::Reminders>,
+
     /// Whether the switch tells the others of this party's change of role.
     told: bool,
     /// Whether the flow whose removal is the marker is on the switch.
@@ -172,12 +172,11 @@ impl Engine {
             fired: Bits::default(),
             proposed: None,
             asked: None,
-            last_word: None,
+            has_handed_over: false,
             keeper: Some(terms.source),
             asked_by: BTreeSet::new(),
             waited: 0,
-            reminders: (!terms.protocol.table().cuts_by_checkpoint())
-                .then_some(reminders::Reminders),
+
             told: false,
             planted: false,
             sent_marker: false,
@@ -192,7 +191,7 @@ impl Engine {
         self.cut_flow(actions);
         self.settle_proposal(actions);
         (self.side, self.target, self.token) = (side, other, token);
-        (self.waited, self.asked, self.last_word) = (0, None, None);
+        (self.waited, self.asked, self.has_handed_over) = (0, None, false);
         (self.facts, self.fired) = (Bits::default(), Bits::default());
     }
 
@@ -303,9 +302,7 @@ impl Engine {
             PeerMessage::Start => self.learn(Fact::Started, actions),
             PeerMessage::Ready { score } => self.hear_ready(from, score, actions),
             PeerMessage::LocalState => self.learn(Fact::Handed, actions),
-            PeerMessage::Taken if self.knows(Fact::Taken) || self.last_word.is_some() => {
-                self.hear_reminder(from, actions)
-            }
+            PeerMessage::Taken if self.has_handed_over => {}
             PeerMessage::Taken => self.learn(Fact::Taken, actions),
             // Meant for the target of the plan that was: it does not bring what an heir waits for.
             PeerMessage::End | PeerMessage::Last if self.side == Side::Heir => {}

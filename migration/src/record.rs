@@ -116,7 +116,7 @@ impl Migration {
         // The request is known to the millisecond.
         let requested_us = self.started_at_ms.saturating_mul(1_000).saturating_add(500);
         let open_us = report.began_us(self.source).unwrap_or_default().saturating_sub(requested_us);
-        // It would have missed its deadline, so the clocks differ: older releases do not follow the leader's.
+        // It would have missed its deadline, so the clocks differ.
         let is_credible = open_us / 1_000 <= self.deadline_ms;
         let mut phases = report.phases(self.source, self.winner?).opened_after(if is_credible {
             open_us

@@ -19,7 +19,7 @@ pub struct Report {
 /// One thing that one party saw or did.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Mark {
-    /// Microseconds since 1970 by the leader's clock, as the party knows it. Releases before 0.5 take their own clock.
+    /// Microseconds since 1970 by the leader's clock, as the party knows it.
     pub at_us: u64,
     /// The party.
     pub node: NodeId,
@@ -44,7 +44,7 @@ pub enum What {
     Committed,
     /// Processed what it had held back, and goes on by itself.
     Released,
-    /// Dropped so many packet-ins for lack of room, in the whole migration. From the sixth level of the cluster on.
+    /// Dropped so many packet-ins for lack of room, in the whole migration.
     Shed(u32),
 }
 
@@ -89,7 +89,7 @@ pub enum Message {
     BarrierRequest,
     /// From the switch: `OFPT_BARRIER_REPLY`.
     BarrierReply,
-    /// To the switch: `OFPT_PACKET_OUT` with the last checkpoint. From the sixth level of the cluster on.
+    /// To the switch: `OFPT_PACKET_OUT` with the last checkpoint.
     CheckpointOut,
     /// From the switch: that checkpoint, as `OFPT_PACKET_IN`.
     CheckpointIn,

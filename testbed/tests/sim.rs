@@ -172,11 +172,9 @@ mod long {
     /// The first release did, and so does a cluster with a member that runs it.
     #[test]
     #[ignore = "long: many runs; the model checker has the short form"]
-    fn what_others_do_to_a_switch_ends_no_migration_badly_from_the_second_level_on() {
+    fn what_others_do_to_a_switch_ends_no_migration_badly() {
         for fault in [Fault::Usurper, Fault::SwitchAway, Fault::ChannelLost] {
             assert_faultless(&run(only(fault)));
-            let first = run(Options { level: Level::FIRST.0, ..only(fault) });
-            assert!(!first.failures.is_empty(), "{fault:?} goes unnoticed at the first level");
         }
     }
 }

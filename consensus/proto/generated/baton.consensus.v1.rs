@@ -11,13 +11,13 @@ pub struct Envelope {
     pub to: u64,
     #[prost(bytes = "vec", tag = "4")]
     pub payload: ::prost::alloc::vec::Vec<u8>,
-    /// The sender's cluster level; 0 from release 0.1.
+    /// The sender's cluster level.
     #[prost(uint32, tag = "5")]
     pub level: u32,
-    /// The sender's release, like 0.2.0.
+    /// The sender's release, like 0.7.0.
     #[prost(string, tag = "6")]
     pub release: ::prost::alloc::string::String,
-    /// Tells the sender's process from every other that has or had its number; 0 from builds that do not say.
+    /// Tells the sender's process from every other that has or had its number.
     #[prost(uint64, tag = "10")]
     pub run: u64,
     /// Whether that process has ever held a lease.
@@ -37,9 +37,12 @@ pub struct Payload {
     /// With the answer to a renewal: what every node has measured.
     #[prost(message, repeated, tag = "2")]
     pub delays: ::prost::alloc::vec::Vec<Delays>,
-    /// With the answer to a pre-vote, from release 0.5 on.
+    /// With the answer to a pre-vote.
     #[prost(message, optional, tag = "3")]
     pub knowledge: ::core::option::Option<Knowledge>,
+    /// With the answer to a pre-vote: the voter's release. Release 0.6 leaves it empty.
+    #[prost(string, tag = "4")]
+    pub release: ::prost::alloc::string::String,
 }
 /// What a node knows about entries that others may have forgotten.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -172,7 +175,7 @@ pub mod consensus_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Entries of the log, and how far it is committed: each request is answered, in its order.
+        /// Heartbeats, entries of the log, and how far it is committed: each request is answered, in its order.
         pub async fn replicate(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::Envelope>,
@@ -196,28 +199,6 @@ pub mod consensus_client {
             req.extensions_mut()
                 .insert(GrpcMethod::new("baton.consensus.v1.Consensus", "Replicate"));
             self.inner.streaming(req, path, codec).await
-        }
-        /// A heartbeat.
-        pub async fn append(
-            &mut self,
-            request: impl tonic::IntoRequest<super::Envelope>,
-        ) -> std::result::Result<tonic::Response<super::Payload>, tonic::Status> {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/baton.consensus.v1.Consensus/Append",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("baton.consensus.v1.Consensus", "Append"));
-            self.inner.unary(req, path, codec).await
         }
         /// An election.
         pub async fn vote(
@@ -307,29 +288,7 @@ pub mod consensus_client {
                 .insert(GrpcMethod::new("baton.consensus.v1.Consensus", "Snapshot"));
             self.inner.client_streaming(req, path, codec).await
         }
-        /// A node asks the leader to renew its lease. Answered from memory.
-        pub async fn renew(
-            &mut self,
-            request: impl tonic::IntoRequest<super::Envelope>,
-        ) -> std::result::Result<tonic::Response<super::Payload>, tonic::Status> {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/baton.consensus.v1.Consensus/Renew",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("baton.consensus.v1.Consensus", "Renew"));
-            self.inner.unary(req, path, codec).await
-        }
-        /// The same again and again, from the second level on: each request is answered, in its order.
+        /// A node asks the leader to renew its lease. Each request is answered from memory, in its order.
         pub async fn renew_each(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::Envelope>,
@@ -397,16 +356,11 @@ pub mod consensus_server {
             >
             + std::marker::Send
             + 'static;
-        /// Entries of the log, and how far it is committed: each request is answered, in its order.
+        /// Heartbeats, entries of the log, and how far it is committed: each request is answered, in its order.
         async fn replicate(
             &self,
             request: tonic::Request<tonic::Streaming<super::Envelope>>,
         ) -> std::result::Result<tonic::Response<Self::ReplicateStream>, tonic::Status>;
-        /// A heartbeat.
-        async fn append(
-            &self,
-            request: tonic::Request<super::Envelope>,
-        ) -> std::result::Result<tonic::Response<super::Payload>, tonic::Status>;
         /// An election.
         async fn vote(
             &self,
@@ -427,18 +381,13 @@ pub mod consensus_server {
             &self,
             request: tonic::Request<tonic::Streaming<super::Envelope>>,
         ) -> std::result::Result<tonic::Response<super::Payload>, tonic::Status>;
-        /// A node asks the leader to renew its lease. Answered from memory.
-        async fn renew(
-            &self,
-            request: tonic::Request<super::Envelope>,
-        ) -> std::result::Result<tonic::Response<super::Payload>, tonic::Status>;
         /// Server streaming response type for the RenewEach method.
         type RenewEachStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::Payload, tonic::Status>,
             >
             + std::marker::Send
             + 'static;
-        /// The same again and again, from the second level on: each request is answered, in its order.
+        /// A node asks the leader to renew its lease. Each request is answered from memory, in its order.
         async fn renew_each(
             &self,
             request: tonic::Request<tonic::Streaming<super::Envelope>>,
@@ -569,49 +518,6 @@ pub mod consensus_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/baton.consensus.v1.Consensus/Append" => {
-                    #[allow(non_camel_case_types)]
-                    struct AppendSvc<T: Consensus>(pub Arc<T>);
-                    impl<T: Consensus> tonic::server::UnaryService<super::Envelope>
-                    for AppendSvc<T> {
-                        type Response = super::Payload;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::Envelope>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Consensus>::append(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = AppendSvc(inner);
-                        let codec = tonic_prost::ProstCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -786,49 +692,6 @@ pub mod consensus_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.client_streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/baton.consensus.v1.Consensus/Renew" => {
-                    #[allow(non_camel_case_types)]
-                    struct RenewSvc<T: Consensus>(pub Arc<T>);
-                    impl<T: Consensus> tonic::server::UnaryService<super::Envelope>
-                    for RenewSvc<T> {
-                        type Response = super::Payload;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::Envelope>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Consensus>::renew(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = RenewSvc(inner);
-                        let codec = tonic_prost::ProstCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

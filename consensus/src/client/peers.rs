@@ -100,6 +100,11 @@ impl Peers {
         Ok(Peer { client, peers: self.clone(), node, address: address.to_owned(), delays: None })
     }
 
+    /// Returns the level of this node's data.
+    pub(crate) fn level(&self) -> state::Level {
+        self.0.data_level.level()
+    }
+
     /// Records that this process holds a lease.
     pub(crate) fn hold_lease(&self) {
         self.0.leased.store(true, Ordering::Relaxed);
@@ -211,7 +216,7 @@ impl Peer {
             to: self.node.0,
             payload,
             level: data_level.level().0,
-            release: env!("CARGO_PKG_VERSION").to_owned(),
+            release: crate::releases::OWN.to_owned(),
             run: *run,
             leased: leased.load(Ordering::Relaxed),
             delays: self.delays,

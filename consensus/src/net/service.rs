@@ -8,7 +8,8 @@ use crate::delays::Delays;
 use crate::divergence::DIVERGED;
 use crate::proto::consensus_server::{Consensus, ConsensusServer};
 use crate::proto::{Envelope, Payload};
-use crate::raft_wire::{AppendEntriesResponse, Replicated, VoteRequest};
+use crate::raft_wire::{Replicated, VoteRequest};
+use crate::releases;
 use crate::tenure::Claimant;
 use crate::types::{LogId, Snapshot, TypeConfig, Vote};
 use crate::wire::{self, Ask, Renew, Renewed, SnapshotHead};
@@ -120,6 +121,8 @@ impl Service {
         }
         match self.core.identity.accepts(envelope.cluster) {
             Ok(true) => {
+                let checked = self.core.releases.check(from, &envelope.release);
+                checked.map_err(Status::failed_precondition)?;
                 self.check_level(envelope)?;
                 self.check_run(envelope)
             }
@@ -200,13 +203,6 @@ impl Consensus for Service {
         Ok(Response::new(Box::pin(answers.chain(ReceiverStream::new(refusal)))))
     }
 
-    async fn append(&self, request: Request<Envelope>) -> Answer {
-        let request = self.open_raft(request.extensions(), request.get_ref())?;
-        self.core.check_entries(&request)?;
-        self.core.note_leader_contact();
-        reply(self.core.raft.append_entries(request).await.map(AppendEntriesResponse::from))
-    }
-
     async fn vote(&self, request: Request<Envelope>) -> Answer {
         let request: VoteRequest = self.open_raft(request.extensions(), request.get_ref())?;
         if self.core.is_incomplete(request.last_log_id) {
@@ -223,7 +219,11 @@ impl Consensus for Service {
     async fn pre_vote(&self, request: Request<Envelope>) -> Answer {
         let request = self.open_raft(request.extensions(), request.get_ref())?;
         let answer = wire::payload(&self.core.answer_pre_vote(&request))?;
-        Ok(Response::new(Payload { knowledge: Some(self.core.knowledge()), ..answer }))
+        Ok(Response::new(Payload {
+            knowledge: Some(self.core.knowledge()),
+            release: releases::OWN.to_owned(),
+            ..answer
+        }))
     }
 
     async fn transfer(&self, request: Request<Envelope>) -> Answer {
@@ -259,10 +259,6 @@ impl Consensus for Service {
         let snapshot = Snapshot { meta: head.meta, snapshot };
         let snapshot = self.core.check_snapshot(&head.vote, snapshot).await?;
         reply(self.core.raft.install_full_snapshot(head.vote, snapshot).await)
-    }
-
-    async fn renew(&self, request: Request<Envelope>) -> Answer {
-        self.renewed(request.extensions(), request.get_ref()).map(Response::new)
     }
 
     async fn renew_each(
@@ -346,6 +342,10 @@ mod tests {
     use crate::proto::consensus_client::ConsensusClient;
     use tonic::Code;
 
+    fn recent() -> Envelope {
+        Envelope { release: releases::OWN.to_owned(), ..Envelope::default() }
+    }
+
     async fn start() -> (crate::Consensus, tempfile::TempDir) {
         let dir = tempfile::tempdir().unwrap();
         let members = [(NodeId(1), "127.0.0.1:1".to_owned())].into();
@@ -365,8 +365,7 @@ mod tests {
             let vote = Vote::new(0, candidate);
             let payload = wire::encode(&VoteRequest::new(vote, None));
             let payload = payload.expect("encodes");
-            let request =
-                Request::new(Envelope { cluster, from, to: 1, payload, ..Envelope::default() });
+            let request = Request::new(Envelope { cluster, from, to: 1, payload, ..recent() });
             service.vote(request).await.map(drop).map_err(|status| status.code())
         };
         assert_eq!(ask(2, 2).await, Ok(()));
@@ -390,7 +389,7 @@ mod tests {
                 from: 2,
                 to: 1,
                 payload: wire::encode(&request).unwrap(),
-                ..Envelope::default()
+                ..recent()
             };
             let answer = service.vote(Request::new(envelope)).await.and_then(crate::client::open);
             let answer: raft::VoteResponse<TypeConfig> = answer.unwrap();
@@ -407,8 +406,8 @@ mod tests {
             authenticator: Authenticator::new(|_, _| true),
         };
         let (level, release) = (Level::NEWEST.0 + 1, "7.8.9".to_owned());
-        let envelope = Envelope { cluster, from: 2, to: 1, level, release, ..Envelope::default() };
-        let refused = service.renew(Request::new(envelope)).await.expect_err("too old");
+        let envelope = Envelope { cluster, from: 2, to: 1, level, release, ..recent() };
+        let refused = service.vote(Request::new(envelope)).await.expect_err("too old");
         assert_eq!(refused.code(), Code::FailedPrecondition);
         let failed = consensus.failed().await;
         assert!(matches!(&failed, crate::Failed::TooOld(_)), "{failed}");
@@ -431,7 +430,7 @@ mod tests {
         let send = async |from: u64, ask: Ask| {
             let payload = wire::encode(&ask).expect("encodes");
             let cluster = service.core.identity.cluster();
-            let envelope = Envelope { cluster, from, to: 1, payload, ..Envelope::default() };
+            let envelope = Envelope { cluster, from, to: 1, payload, ..recent() };
             service.forward(Request::new(envelope)).await.map(drop).map_err(|it| it.code())
         };
         assert_eq!(send(1, Ask::ReadIndex).await, Ok(()));
@@ -451,14 +450,16 @@ mod tests {
         let cluster = core.identity.cluster();
         let service = Service { core, authenticator: Authenticator::default() };
         let mut client = ConsensusClient::new(ConsensusServer::new(service));
-        let seal = |payload| Envelope { cluster, from: 2, to: 1, payload, ..Envelope::default() };
+        let seal = |payload| Envelope { cluster, from: 2, to: 1, payload, ..recent() };
         // Only the sizes are sent, so a message within the limit ends early.
         for (entries, len, code) in [
             (MAX_ENTRIES_PER_APPEND, MAX_MESSAGE_BYTES as u64, Code::InvalidArgument),
             (MAX_ENTRIES_PER_APPEND + 1, MAX_SNAPSHOT_BYTES + 1, Code::ResourceExhausted),
         ] {
             let append = seal(wire::encode(&(vote, None::<LogId>, entries)).unwrap());
-            assert_eq!(client.append(append).await.unwrap_err().code(), code);
+            let mut answers =
+                client.replicate(tokio_stream::once(append)).await.unwrap().into_inner();
+            assert_eq!(answers.message().await.unwrap_err().code(), code);
             let head =
                 seal(wire::encode(&SnapshotHead { vote, meta: Default::default(), len }).unwrap());
             assert_eq!(client.snapshot(tokio_stream::once(head)).await.unwrap_err().code(), code);

@@ -31,8 +31,12 @@ impl Level {
     pub const FIFTH: Self = Self(5);
     /// Release 0.6.
     pub const SIXTH: Self = Self(6);
+    /// Release 0.7.
+    pub const SEVENTH: Self = Self(7);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self::SIXTH;
+    pub const NEWEST: Self = Self::SEVENTH;
+    /// The level of the last release, from which on a node serves switches. Only the log knows earlier ones.
+    pub const OLDEST_LIVE: Self = Self::SIXTH;
 }
 
 impl Default for Level {

@@ -58,17 +58,12 @@ pub trait Host {
     /// Records that the guest has lost the packet-ins of an earlier connection.
     fn guest_has_restarted(&mut self) {}
 
-    /// Returns whether nodes can send each other notes.
-    fn has_notes(&self) -> bool {
-        false
-    }
-
     /// Returns whose guest had the switch before the move that is under way, if one is.
     fn source_of_move(&self) -> Option<Writer> {
         None
     }
 
-    /// Returns this node, if other nodes have guests too, and all can tell whose an LLDP frame is.
+    /// Returns this node, if other nodes have guests too. It signs the LLDP frames of its guest.
     fn signer(&self) -> Option<NodeId> {
         None
     }

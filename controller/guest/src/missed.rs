@@ -44,7 +44,7 @@ const MAX_WRITES: usize = 65_536;
 const MAX_OVERRIDES: usize = 4_096;
 /// Time within which a silent owner is replaced, beyond the guest's timeout.
 const FAILOVER_WITHIN: Duration = Duration::from_secs(60);
-/// The same if the owner has never confirmed anything, as one of an older release. Nearly all of these writes had their turn.
+/// The same if the owner has never confirmed anything. Nearly all of these writes had their turn.
 const UNCONFIRMED_FOR: Duration = Duration::from_secs(2);
 
 impl Missed {

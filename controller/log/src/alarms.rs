@@ -4,8 +4,8 @@
 //!  session, application, timer ── raise, clear ──> Alarms ── difference to the log ──> Op::Alarms ──> `baton status` anywhere
 //! ```
 //!
-//! Raising and clearing never block. A flapping alarm stays raised until its hold-down time has passed. While any member's
-//! release lacks alarms, they show only in this node's own status and log.
+//! Raising and clearing never block. A flapping alarm stays raised until its hold-down time has passed. While a member's
+//! release lacks a kind of alarm, that shows only in this node's own status and log.
 
 use crate::Log;
 use baton_metrics::Metrics;
@@ -14,7 +14,7 @@ use migration::NodeId;
 use openflow::Dpid;
 use parking_lot::Mutex;
 use state::{
-    Alarm, AlarmChange, AlarmKind, Level, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, Op, Ownership, Subject,
+    Alarm, AlarmChange, AlarmKind, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, Op, Ownership, Subject,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -191,7 +191,7 @@ pub async fn run(log: Log, alarms: Alarms) {
         let may_report = |state: &Ownership| {
             let boot = log.boot();
             let registered = state.nodes().get(&log.id).is_some_and(|it| it.boot == boot);
-            registered && state.level() >= Level::SECOND && !log.is_leaving()
+            registered && !log.is_leaving()
         };
         let difference = || {
             let compare = |state: &Ownership| alarms.difference(&log, state);

@@ -222,6 +222,9 @@ pub enum Problem {
         "the cluster is about to raise its level from {0}, and refuses newer commands until then"
     )]
     LevelRises(Level),
+    /// The leader runs the last release, and a member that is down or older keeps it from raising the level.
+    #[error("the cluster is at level {0}, and this node serves switches from level {live} on", live = Level::OLDEST_LIVE)]
+    LevelTooLow(Level),
     /// The cluster survives fewer failures than it would with all its members.
     #[error(
         "failures that the cluster survives: {failures}, and it is meant to survive {intended}"
@@ -260,7 +263,7 @@ impl Problem {
             | Self::NoLease(_)
             | Self::Orphan(_)
             | Self::WritesStall { .. }
-            | Self::LevelRises(Level::FIRST) => Verdict::Unhealthy,
+            | Self::LevelTooLow(_) => Verdict::Unhealthy,
             Self::NoAnswer { .. }
             | Self::Emptied(..)
             | Self::Reconnecting { .. }

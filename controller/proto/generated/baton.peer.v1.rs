@@ -30,7 +30,7 @@ pub struct GreetReply {
     /// The nodes with which it would found a cluster, or has founded its own; in the order of their numbers.
     #[prost(message, repeated, tag = "2")]
     pub founders: ::prost::alloc::vec::Vec<Applicant>,
-    /// The answering node's cluster; absent before release 0.5.
+    /// The answering node's cluster.
     #[prost(message, optional, tag = "3")]
     pub affiliation: ::core::option::Option<Affiliation>,
 }
@@ -180,10 +180,10 @@ pub struct StandingReply {
     /// The answering node's cluster; absent while it has no data.
     #[prost(message, optional, tag = "4")]
     pub belonging: ::core::option::Option<Belonging>,
-    /// The answering node's clock, in microseconds since 1970; absent before release 0.5.
+    /// The answering node's clock, in microseconds since 1970.
     #[prost(uint64, optional, tag = "5")]
     pub unix_us: ::core::option::Option<u64>,
-    /// Whether the removed node must not join again by itself; absent before release 0.5.
+    /// Whether the removed node must not join again by itself.
     #[prost(bool, optional, tag = "10")]
     pub for_good: ::core::option::Option<bool>,
     /// Why the answering node, which has no data, founds no cluster.
@@ -218,7 +218,7 @@ pub struct JoinRequest {
     /// Whether its disk holds all its votes. If not, the request only checks that its id has never voted.
     #[prost(bool, tag = "4")]
     pub remembers: bool,
-    /// Its release; absent from release 0.1.
+    /// Its release.
     #[prost(message, optional, tag = "5")]
     pub release: ::core::option::Option<Release>,
     /// A member with a new address proves that it has the member's data: the cluster id, and its last known boot number.
@@ -229,7 +229,7 @@ pub struct JoinRequest {
     /// Its lasting name, if it has one.
     #[prost(string, optional, tag = "8")]
     pub name: ::core::option::Option<::prost::alloc::string::String>,
-    /// The name of the dead node. `replaces` is then 0, which a release before 0.5 refuses.
+    /// The name of the dead node. `replaces` is then 0.
     #[prost(string, optional, tag = "9")]
     pub replaced_name: ::core::option::Option<::prost::alloc::string::String>,
 }
@@ -257,16 +257,16 @@ pub struct Envelope {
     /// The sender's, at the beginning and then every minute.
     #[prost(message, optional, tag = "2")]
     pub discovery_key: ::core::option::Option<DiscoveryKey>,
-    /// The sender's release, sent with its key; absent from release 0.1.
+    /// The sender's release, sent with its key.
     #[prost(message, optional, tag = "3")]
     pub release: ::core::option::Option<Release>,
-    /// Host updates, with an empty payload; from the second level of the cluster on.
+    /// Host updates, with an empty payload.
     #[prost(message, repeated, tag = "4")]
     pub hosts: ::prost::alloc::vec::Vec<Host>,
-    /// How busy the sender is, with an empty payload; from the second level of the cluster on.
+    /// How busy the sender is, with an empty payload.
     #[prost(message, optional, tag = "10")]
     pub busy: ::core::option::Option<Busy>,
-    /// Counts the messages from one process to one node, from 1. It is 0 beside a key, and from releases before 0.6.
+    /// Counts the messages from one process to one node, from 1. It is 0 beside a key.
     #[prost(uint64, tag = "11")]
     pub number: u64,
     /// Beside a key: tells the sender's process from its earlier ones.
@@ -286,7 +286,7 @@ pub struct Busy {
     /// Length of its recurring stalls, in milliseconds; 0 if it runs steadily.
     #[prost(uint32, tag = "3")]
     pub stall_ms: u32,
-    /// The rest is as in NodeDemand, and 0 from releases before 0.4.
+    /// The rest is as in NodeDemand.
     #[prost(uint32, tag = "4")]
     pub demand_permille: u32,
     #[prost(uint32, tag = "5")]
@@ -328,7 +328,7 @@ pub struct Host {
     pub since_s: u64,
     #[prost(uint64, tag = "10")]
     pub heard_s: u64,
-    /// The last word on each address. Older releases send only `ips`.
+    /// The last word on each address.
     #[prost(message, repeated, tag = "11")]
     pub claims: ::prost::alloc::vec::Vec<AddressClaim>,
 }
@@ -709,7 +709,7 @@ pub mod peer_client {
                 .insert(GrpcMethod::new("baton.peer.v1.Peer", "ShowGuest"));
             self.inner.unary(req, path, codec).await
         }
-        /// Where the answering node listens as an OVSDB manager; from the fourth level of the cluster on.
+        /// Where the answering node listens as an OVSDB manager.
         pub async fn show_ovsdb(
             &mut self,
             request: impl tonic::IntoRequest<super::OvsdbRequest>,
@@ -731,7 +731,7 @@ pub mod peer_client {
                 .insert(GrpcMethod::new("baton.peer.v1.Peer", "ShowOvsdb"));
             self.inner.unary(req, path, codec).await
         }
-        /// Digests of its state; from the fifth level of the cluster on.
+        /// Digests of its state.
         pub async fn show_digests(
             &mut self,
             request: impl tonic::IntoRequest<super::DigestsRequest>,
@@ -1000,12 +1000,12 @@ pub mod peer_server {
             &self,
             request: tonic::Request<super::GuestRequest>,
         ) -> std::result::Result<tonic::Response<super::GuestReply>, tonic::Status>;
-        /// Where the answering node listens as an OVSDB manager; from the fourth level of the cluster on.
+        /// Where the answering node listens as an OVSDB manager.
         async fn show_ovsdb(
             &self,
             request: tonic::Request<super::OvsdbRequest>,
         ) -> std::result::Result<tonic::Response<super::OvsdbReply>, tonic::Status>;
-        /// Digests of its state; from the fifth level of the cluster on.
+        /// Digests of its state.
         async fn show_digests(
             &self,
             request: tonic::Request<super::DigestsRequest>,

@@ -134,8 +134,6 @@ pub struct SessionView {
 pub enum Command {
     /// Handle a message from another party of a hand-over.
     HandOver(HandOver),
-    /// A stream to or from the source of this migration has been opened anew.
-    Reconnected(migration::MigrationId),
     /// Messages to or from this node were dropped.
     PeerLost(migration::NodeId),
     /// A second connection claims the same switch: see whether this one is still alive.

@@ -67,15 +67,6 @@ impl Api for Server {
 
     fn serve_admin(
         &self,
-        listener: TcpListener,
-        node: Handles,
-        stop: oneshot::Receiver<()>,
-    ) -> Serving {
-        self.serve_admin_on(listener.into(), node, stop)
-    }
-
-    fn serve_admin_on(
-        &self,
         listener: net::TcpListener,
         node: Handles,
         stop: oneshot::Receiver<()>,
@@ -108,11 +99,7 @@ impl Api for Server {
         })
     }
 
-    fn serve_http(&self, listener: TcpListener, node: Handles) -> Serving {
-        self.serve_http_on(listener.into(), node)
-    }
-
-    fn serve_http_on(&self, listener: net::TcpListener, node: Handles) -> Serving {
+    fn serve_http(&self, listener: net::TcpListener, node: Handles) -> Serving {
         let (shared, guest) = (node.config.shared_http.clone(), node.config.guest);
         let (metrics, node) = (node.metrics.clone(), self.node(node));
         Box::pin(async move {

@@ -2,7 +2,7 @@
 
 use baton_log::Log;
 use consensus::MAX_COMMAND_BYTES;
-use state::{Advance, Level, Op, Ownership};
+use state::{Advance, Op};
 use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::time::timeout;
@@ -22,7 +22,7 @@ impl Advances {
         log.clone().spawn("steps of migrations", async move {
             let mut steps = Vec::new();
             while receiver.recv_many(&mut steps, usize::MAX).await > 0 {
-                let ops = entries(std::mem::take(&mut steps), log.consensus.read(Ownership::level));
+                let ops = entries(std::mem::take(&mut steps));
                 let mut proposals: Vec<_> =
                     ops.into_iter().map(|op| log.propose_repeatable(op)).collect();
                 if let Some(last) = proposals.pop() {
@@ -41,8 +41,8 @@ impl Advances {
     }
 }
 
-fn entries(steps: Vec<Advance>, level: Level) -> Vec<Op> {
-    if steps.len() == 1 || level < Level::THIRD {
+fn entries(steps: Vec<Advance>) -> Vec<Op> {
+    if steps.len() == 1 {
         return steps.into_iter().map(Op::from).collect();
     }
     baton_proto::batch::split(steps, MAX_BYTES, Advance::max_bytes)
@@ -58,7 +58,7 @@ mod tests {
     use migration::{MigrationId, NodeId};
 
     #[test]
-    fn the_largest_steps_fit_their_entries_and_older_clusters_get_one_in_each() {
+    fn the_largest_steps_fit_their_entries() {
         let node = NodeId(u64::MAX);
         let mark = Mark {
             node,
@@ -68,10 +68,8 @@ mod tests {
         };
         let report = Report { marks: vec![mark; MAX_MARKS], ..Report::default() };
         let steps = vec![Advance::Finish { id: MigrationId(u64::MAX), winner: node, report }; 20];
-        let shared = entries(steps.clone(), Level::THIRD);
+        let shared = entries(steps);
         assert_eq!(shared.len(), 3);
         assert!(shared.iter().all(|op| postcard::to_stdvec(op).unwrap().len() <= MAX_BYTES));
-        let single = entries(steps, Level::SECOND);
-        assert!(single.len() == 20 && single.iter().all(|op| op.level() == Level::FIRST));
     }
 }

@@ -151,7 +151,7 @@ impl Io for Driver<'_> {
                 has_apps: !node.config.apps.chain.is_empty(),
                 table: node.config.flow_tables.of(dpid),
                 port_names: Arc::clone(&port_names),
-                level: state.level(),
+
                 is_restored: restored_at_ms > 0,
                 policy: Arc::clone(state.policy()),
                 entries: Arc::clone(state.entries()),
@@ -195,7 +195,6 @@ impl Io for Driver<'_> {
         self.read(|state| {
             state.decider().is_some()
                 || state.wants_one_guest().unwrap_or(self.io.node.config.guest.is_one)
-                    && state.level() >= state::Level::FIFTH
         })
     }
 

@@ -11,7 +11,7 @@ use network::declared::Target;
 use openflow::{Frame, Message, Xid};
 use parking_lot::MutexGuard;
 use seat::{Body, GuestNote, HandOver, Io, Seat, Writer};
-use state::{Decider, Level, Ownership};
+use state::{Decider, Ownership};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -87,10 +87,10 @@ impl GuestDriver<'_, '_> {
         self.ctx.driver.io.node.registry.shared_guest.sightings.lock()
     }
 
-    /// Sends the late answers that were collected, if the owner can read them.
+    /// Sends the late answers that were collected.
     pub(crate) fn send_late(&mut self) {
         let Some((owner, bytes)) = self.late.take() else { return };
-        self.tell(owner, Level::SECOND, Body::Late(bytes));
+        self.tell(owner, Body::Late(bytes));
     }
 
     /// Sends the changes that were collected to every other node that follows the switch.
@@ -112,13 +112,10 @@ impl GuestDriver<'_, '_> {
         }
     }
 
-    /// Sends a message if the cluster has reached the `level` at which every node can read it.
-    fn tell(&mut self, to: NodeId, level: Level, body: Body) {
+    fn tell(&mut self, to: NodeId, body: Body) {
         let driver = &mut self.ctx.driver;
-        if driver.read(Ownership::level) >= level {
-            let (dpid, migration, from) = (driver.state.dpid, MigrationId::default(), driver.me());
-            driver.tell(to, HandOver { dpid, migration, from, body });
-        }
+        let (dpid, migration, from) = (driver.state.dpid, MigrationId::default(), driver.me());
+        driver.tell(to, HandOver { dpid, migration, from, body });
     }
 }
 
@@ -173,7 +170,7 @@ impl Host for GuestDriver<'_, '_> {
     }
 
     fn send_note(&mut self, to: NodeId, note: GuestNote) {
-        self.tell(to, note.level(), Body::Guest(note));
+        self.tell(to, Body::Guest(note));
     }
 
     fn send_to_standbys(&mut self, message: &Message) {
@@ -225,19 +222,13 @@ impl Host for GuestDriver<'_, '_> {
         self.ctx.seat.guest_has_restarted(&mut self.ctx.driver);
     }
 
-    fn has_notes(&self) -> bool {
-        self.ctx.driver.read(Ownership::level) >= Level::THIRD
-    }
-
     fn source_of_move(&self) -> Option<Writer> {
         self.ctx.seat.source_of_move(&self.ctx.driver)
     }
 
     fn signer(&self) -> Option<NodeId> {
         let driver = &self.ctx.driver;
-        driver
-            .read(|state| state.level() >= Level::FIFTH && state.nodes().len() > 1)
-            .then(|| driver.me())
+        driver.read(|state| state.nodes().len() > 1).then(|| driver.me())
     }
 
     fn has_one_guest(&self) -> bool {

@@ -18,13 +18,13 @@ pub struct Links {
 /// How a link was found. Paths sort first, so that a path is recorded before the cable that it replaces is removed.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Kind {
-    /// By a beacon only, across other bridges. Needs cluster level 2.
+    /// By a beacon only, across other bridges.
     Path,
     /// By an LLDP frame.
     Cable,
-    /// A link that has failed while its ports are up. Needs cluster level 5.
+    /// A link that has failed while its ports are up.
     Failure,
-    /// One that may have done so. Needs cluster level 6.
+    /// One that may have done so.
     Suspicion,
 }
 

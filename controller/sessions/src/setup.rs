@@ -11,7 +11,6 @@ use network::declared::{
 use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
 use platform::spawn_blocking;
-use state::Level;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
@@ -45,7 +44,7 @@ pub(crate) struct Inputs {
     pub(crate) has_apps: bool,
     pub(crate) table: TableId,
     pub(crate) port_names: Arc<PortNames>,
-    pub(crate) level: Level,
+
     /// Whether the cluster was restored from a snapshot.
     pub(crate) is_restored: bool,
     pub(crate) policy: Arc<Policy>,
@@ -91,20 +90,14 @@ impl Builder {
             has_apps,
             table,
             port_names,
-            level,
             is_restored,
             policy,
             entries,
             now,
         } = inputs;
-        let (known, checks_addresses) = (&self.target.setup, level >= Level::THIRD);
-        let has_fifth_level = level >= Level::FIFTH;
-        let has_sixth_level = level >= Level::SIXTH;
+        let known = &self.target.setup;
         let is_same = known.revision > 0
-            && (known.policy.revision, known.is_open_vswitch, known.checks_addresses)
-                == (policy.revision, is_open_vswitch, checks_addresses)
-            && known.has_fifth_level == has_fifth_level
-            && known.has_sixth_level == has_sixth_level
+            && (known.policy.revision, known.is_open_vswitch) == (policy.revision, is_open_vswitch)
             && known.leftovers.removes_flows == is_restored
             && known.entries.revision == entries.revision
             && Arc::ptr_eq(&known.port_names, &port_names);
@@ -115,7 +108,7 @@ impl Builder {
             UserFlows::of(&declared.flows),
             declared.vlans.digest() != self.declared.vlans.digest(),
         );
-        flows.continues |= has_apps && has_fifth_level;
+        flows.continues |= has_apps;
         let has_pipeline = flat::Switch::has_pipeline(is_open_vswitch, version, has_guest);
         let setup = match is_same && !has_new_vlans && flows == known.flows {
             true => Arc::clone(known),
@@ -135,9 +128,7 @@ impl Builder {
                 policy,
                 entries,
                 is_open_vswitch,
-                checks_addresses,
-                has_fifth_level,
-                has_sixth_level,
+
                 lacks_port_translation,
                 table,
                 port_names,

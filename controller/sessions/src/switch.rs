@@ -232,12 +232,6 @@ impl Switch {
         self.end_call(io);
     }
 
-    pub(crate) fn handle_reconnection(&mut self, io: &mut SwitchIo, id: migration::MigrationId) {
-        self.seat.handle_reconnection(&mut Driver { io, state: &mut self.state }, id);
-        self.with_guest(io, GuestSession::follow_seat);
-        self.end_call(io);
-    }
-
     /// Acts for the node's guest, if there is one.
     pub(crate) fn with_guest<T>(
         &mut self,

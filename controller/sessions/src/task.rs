@@ -401,9 +401,6 @@ impl Session {
             Command::PeerLost(node) => {
                 self.with_switch(|switch, io| switch.handle_lost_peer(io, node))
             }
-            Command::Reconnected(id) => {
-                self.with_switch(|switch, io| switch.handle_reconnection(io, id))
-            }
             Command::HandOver(message) => {
                 self.with_switch(|switch, io| switch.handle_peer(io, message))
             }

@@ -76,11 +76,8 @@ impl Engine {
             mark!(heir_asks_new_session_of_keeper);
             self.take(Step::TellCollect, actions);
         }
-        if self.side != Side::Source {
+        if self.side != Side::Source || self.knows(Fact::Chosen) || self.has_handed_over {
             return;
-        }
-        if self.knows(Fact::Chosen) || self.last_word.is_some() {
-            return self.hear_reminder(from, actions);
         }
         if let Some(candidate) = self.candidates.iter_mut().find(|c| c.node == from) {
             candidate.score = Some(score);

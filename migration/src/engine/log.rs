@@ -26,7 +26,7 @@ impl Engine {
                     // A source that gets the switch back may have to claim its role again.
                     let is_slave = self.knows(Fact::Demoted) || self.knows(Fact::Yielded);
                     let must_claim =
-                        self.side == Side::Keeper || (self.last_word.is_some() && is_slave);
+                        self.side == Side::Keeper || (self.has_handed_over && is_slave);
                     actions.push(Action::Gate(if must_claim {
                         Order::Buffer
                     } else {

@@ -42,7 +42,7 @@ impl Engine {
             Step::TellState => tell(self.target, PeerMessage::LocalState),
             Step::TellTaken => tell(source, PeerMessage::Taken),
             Step::TellEnd | Step::TellRest | Step::TellLast => {
-                self.last_word = Some(step);
+                self.has_handed_over = true;
                 self.asked_by.remove(&self.target);
                 let message = match step {
                     Step::TellRest => PeerMessage::Rest,

@@ -250,51 +250,18 @@ fn a_commit_outlives_the_proposal_to_abort() {
 }
 
 #[test]
-fn a_target_with_its_cut_waits_for_a_source_that_lives_and_reminds_it() {
+fn a_target_with_its_cut_waits_for_a_source_that_lives() {
     let mut target = target_after(&[START, MARKER, COMMITTED]);
     let forward = Event::Timeout(Timer::Forward);
-    let reminded = [SetTimer(Timer::Forward), tell(S, PeerMessage::Ready { score: 0 })];
+
     for _ in 0..MAX_WAITS {
-        assert_eq!(handle(&mut target, forward.clone()), reminded);
+        assert_eq!(handle(&mut target, forward.clone()), [SetTimer(Timer::Forward)]);
     }
     for word in [END, forward] {
         let mut target = target.clone();
         assert_eq!(handle(&mut target, word), [ask(Role::Master, RESERVED)]);
         assert!(handle(&mut target, GRANTED).contains(&gate(Order::Release)), "and no more");
     }
-}
-
-#[test]
-fn a_source_that_is_reminded_repeats_its_last_word() {
-    let reminder = || from(T, PeerMessage::Ready { score: 0 });
-    let mut source = source_after(&[OPEN, MARKER, COMMITTED]);
-    assert_eq!(handle(&mut source, reminder()), [], "the switch has not confirmed yet");
-    assert_eq!(handle(&mut source, DRAINED), [tell(T, PeerMessage::End)]);
-    assert_eq!(handle(&mut source, reminder()), [tell(T, PeerMessage::End)]);
-    assert_eq!(handle(&mut source, from(OTHER, PeerMessage::Ready { score: 0 })), []);
-    // A target that has the state reminds with this message.
-    assert_eq!(handle(&mut source, from(T, PeerMessage::Taken)), [tell(T, PeerMessage::End)]);
-
-    let mut source = source_of(Protocol::Direct, &[OPEN, COMMITTED, ROLE_STATUS]);
-    assert_eq!(handle(&mut source, reminder()), []);
-    assert_eq!(handle(&mut source, DRAINED), [tell(T, PeerMessage::Rest)]);
-    assert_eq!(handle(&mut source, reminder()), [tell(T, PeerMessage::Rest)]);
-}
-
-#[test]
-fn in_a_group_without_a_master_whatever_was_lost_is_told_again() {
-    let (ready, taken) = (PeerMessage::Ready { score: 0 }, PeerMessage::Taken);
-    let forward = || Event::Timeout(Timer::Forward);
-    let mut target = target_of(Protocol::ErcE2sS2e, &[OPEN, MARKER, COMMITTED]);
-    assert_eq!(handle(&mut target, forward()).last(), Some(&tell(S, ready.clone())));
-    handle(&mut target, STATE);
-    assert_eq!(handle(&mut target, forward()).last(), Some(&tell(S, taken.clone())));
-    let mut source = source_of(Protocol::ErcE2sS2e, &[OPEN, MARKER, COMMITTED]);
-    assert_eq!(handle(&mut source, from(T, ready)), [tell(T, PeerMessage::LocalState)]);
-    assert_eq!(handle(&mut source, from(T, taken.clone())), [ask(Role::Slave, RESERVED)]);
-    assert_eq!(handle(&mut source, from(T, taken.clone())), []);
-    assert_eq!(handle(&mut source, YIELDED), [tell(T, PeerMessage::End)]);
-    assert_eq!(handle(&mut source, from(T, taken)), [tell(T, PeerMessage::End)]);
 }
 
 #[test]

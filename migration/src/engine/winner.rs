@@ -19,7 +19,6 @@ impl Engine {
         if self.waited < MAX_WAITS && self.keeper.is_some() {
             self.waited += 1;
             actions.push(Action::SetTimer(Timer::Forward));
-            self.remind(actions);
         } else if self.side == Side::Target && (self.keeper.is_none() || !self.has_cut()) {
             self.inherit(self.token, self.keeper, actions);
         } else {

@@ -36,9 +36,9 @@ pub enum Protocol {
     Direct,
     /// Takes over without a hand-over, and loses answers: for comparison.
     Naive,
-    /// ERC that commits and copies the state before the cut. From the third level of the cluster on.
+    /// ERC that commits and copies the state before the cut.
     ErcPrecopy,
-    /// ERC that commits first, and hands over by a last checkpoint. From the sixth level of the cluster on.
+    /// ERC that commits first, and hands over by a last checkpoint.
     ErcCheckpoint,
 }
 

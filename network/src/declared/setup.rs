@@ -27,12 +27,6 @@ pub struct Setup {
     pub has_pipeline: bool,
     /// Whether it speaks OpenFlow 1.5, which has actions of its own for parts of fields.
     pub has_standard_copy: bool,
-    /// Whether every node can record that a host has given an address up.
-    pub checks_addresses: bool,
-    /// Whether the cluster has level 5. Until then, a switch gets the same flows as from release 0.4.
-    pub has_fifth_level: bool,
-    /// Whether it has level 6. Until then, a switch gets the same flows as from release 0.5.
-    pub has_sixth_level: bool,
     /// The table in which Baton's forwarding begins.
     pub table: TableId,
     /// The names of its ports.
@@ -93,7 +87,7 @@ impl Setup {
 
     /// Returns whether the gateway finds MTUs by probes, because the file names none.
     pub(crate) fn probes_mtus(&self) -> bool {
-        self.has_sixth_level && !self.policy.interfaces.has_mtus()
+        !self.policy.interfaces.has_mtus()
     }
 
     /// Returns whether a switch's pipeline has rules, although this cluster has never had a list for it.

@@ -112,7 +112,7 @@ impl AddressChecks {
 impl Forwarding {
     /// Sends the probes that are due, and reports what they have shown. It is called once a second.
     pub(super) fn check_addresses(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let Some(directory) = cx.directory.filter(|_| cx.setup.checks_addresses) else { return };
+        let Some(directory) = cx.directory else { return };
         let mut all = std::mem::take(&mut self.addresses);
         if all.revision != Some(directory.revision()) {
             let hosts = self.hosts.iter().filter(|(_, host)| self.is_edge(host.port));

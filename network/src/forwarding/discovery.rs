@@ -49,16 +49,14 @@ impl Forwarding {
             self.pipeline.is_switched() && !is_probed
         };
         self.probes.ask_for_echoes(cx, is_new, out);
-        if cx.setup.has_fifth_level {
-            self.probes.liveness.ask(cx, out);
-        }
+        self.probes.liveness.ask(cx, out);
     }
 
     pub(super) fn judge_cables(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         // Only its flows show whether a switch without an earlier owner has restarted.
         let is_new = self.term.is_some_and(|term| term.probed.is_none());
         let is_certain = !is_new || !cx.setup.has_pipeline || self.pipeline.has_adopted();
-        if cx.setup.has_fifth_level && is_certain {
+        if is_certain {
             self.probes.liveness.judge(cx, is_new, out);
         }
     }
@@ -80,7 +78,7 @@ impl Forwarding {
 
 /// Returns the blocked ports of a switch, by number. Cables outside the tree are known spares, and are left out.
 fn blocked_ports(cx: &Context<'_>, view: &View, guard: &LoopGuard) -> Vec<Loop> {
-    let closed = view.closed.iter().filter(|_| view.has_segments).filter_map(|&port| {
+    let closed = view.closed.iter().filter_map(|&port| {
         let segment = cx.topology.segment(cx.dpid, port);
         let answers = segment.iter().find(|(dpid, port)| cx.topology.floods(*dpid, *port));
         let behind = match answers {

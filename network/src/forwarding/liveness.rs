@@ -175,9 +175,8 @@ impl Liveness {
     /// Returns whether a link that frames have crossed may be reported as up. BFD cannot keep the only path out of use.
     pub(super) fn is_usable(&self, cx: &Context<'_>, link: Link) -> bool {
         let port = link.to_port;
-        let is_needed = cx.setup.has_sixth_level
-            && !cx.topology.is_link(cx.dpid, port)
-            && !cx.topology.surely_joins(link.from, link.to);
+        let is_needed =
+            !cx.topology.is_link(cx.dpid, port) && !cx.topology.surely_joins(link.from, link.to);
         (is_needed || !self.is_marked_faulty(cx, port))
             && self.cables.get(&port).is_none_or(|cable| cable.fault(cx, self.timeout).is_none())
     }
@@ -191,7 +190,7 @@ impl Liveness {
                 if cable.has_echoes(cx, self.timeout) { Duration::ZERO } else { MAX_QUIET };
             cable.doubt.is_none_or(|doubt| before + doubt.unheard < self.timeout.link_age())
         };
-        if cx.setup.has_pipeline && cx.setup.has_fifth_level && cable.is_some_and(is_early) {
+        if cx.setup.has_pipeline && cable.is_some_and(is_early) {
             return Duration::MAX;
         }
         usual + (self.timeout.link_age() - LINK_AGE)
@@ -325,11 +324,11 @@ impl Cable {
 
     fn fault(&self, cx: &Context<'_>, timeout: Timeout) -> Option<Verdict> {
         let is_unattended = cx.topology.unattended().contains(&self.link.from);
-        if cx.setup.has_sixth_level && cx.setup.flows.dropped.contains(&self.link.to_port) {
+        if cx.setup.flows.dropped.contains(&self.link.to_port) {
             return Some(Verdict::Failed);
         }
         let is_dropped = !is_unattended && self.only_echoes >= timeout.link_age();
-        let dropped = (is_dropped && cx.setup.has_sixth_level).then_some(Verdict::Suspected);
+        let dropped = is_dropped.then_some(Verdict::Suspected);
         // After a long pause, a doubt counts once the counter has been read again.
         let doubt = self.doubt.filter(|doubt| !timeout.0.is_zero() && !doubt.unheard.is_zero());
         let Some(doubt) = doubt else { return dropped };
@@ -357,10 +356,8 @@ impl Cable {
             _ if is_stale => {
                 [link, link.reversed()].into_iter().for_each(|way| out.tell(lost(way)))
             }
-            Verdict::Suspected if cx.setup.has_sixth_level => {
-                out.tell(AppEvent::LinkSuspected(link))
-            }
-            Verdict::Suspected | Verdict::Failed => out.tell(AppEvent::LinkFailed(link)),
+            Verdict::Suspected => out.tell(AppEvent::LinkSuspected(link)),
+            Verdict::Failed => out.tell(AppEvent::LinkFailed(link)),
         }
     }
 }

@@ -77,7 +77,7 @@ impl Forwarding {
     /// Returns the open ports that hosts may be behind.
     pub(super) fn host_ports(&self, cx: &Context<'_>) -> Vec<PortNo> {
         let open = cx.ports.up().filter(|(entry, since)| {
-            entry.floods() && self.is_settled(*since) && self.accepts_from(cx, entry)
+            entry.floods() && self.is_settled(*since) && self.accepts_from(entry)
         });
         open.map(|(entry, _)| entry.port.port_no).filter(|port| self.has_hosts(*port)).collect()
     }

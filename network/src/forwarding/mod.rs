@@ -558,7 +558,7 @@ impl Forwarding {
         if !self.is_settled(up_since) && !self.logical.awaiting.contains(&in_port) {
             return Err(DropReason::NotSettled);
         }
-        if !self.accepts_from(cx, entry) {
+        if !self.accepts_from(entry) {
             return Err(DropReason::Blocked);
         }
         header.vlan = self.vlan_of(cx, &header, in_port).ok_or(DropReason::OtherVlan)?;
@@ -618,9 +618,8 @@ impl Forwarding {
     }
 
     fn state(&self) -> State {
-        let View { digest, has_segments, .. } = self.view;
         // The switch may migrate again before any event has arrived.
-        let own = || State::new(self.has_probed(), digest, &self.hosts, self.now, has_segments);
+        let own = || State::new(self.has_probed(), self.view.digest, &self.hosts, self.now);
         self.inherited.clone().unwrap_or_else(own)
     }
 
@@ -749,14 +748,14 @@ impl Forwarding {
 
     /// Returns whether a port accepts host traffic, and may have known hosts behind it.
     #[inline(always)]
-    fn accepts_from(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
+    fn accepts_from(&self, entry: &PortEntry) -> bool {
         let port = entry.port.port_no;
         if !self.logical.idle.is_empty() && self.logical.idle.contains(&port) {
             false
         } else if self.view.is_link(port) {
             !self.view.closed.contains(&port)
         } else {
-            entry.receives() && !self.probes.refuses(cx, entry)
+            entry.receives() && !self.probes.refuses(entry)
         }
     }
 }

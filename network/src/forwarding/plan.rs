@@ -187,7 +187,6 @@ impl Forwarding {
         let base = digest(&(
             setup.policy.revision,
             setup.is_switched(),
-            setup.has_sixth_level,
             &setup.port_names,
             &setup.flows.misses,
         ));
@@ -241,7 +240,7 @@ impl Forwarding {
         pipeline.not_before = self.now + PAUSE_PER_FLOW * compiled.saturating_sub(FEW_FLOWS) as u32;
         pipeline.planned = Some(cx.setup.revision);
         pipeline.avoided = pipeline.is_switched.then(|| cx.topology.losses());
-        if pipeline.takes_other_tables(cx) && cx.setup.has_fifth_level {
+        if pipeline.takes_other_tables(cx) {
             installed.expect_move();
         }
         installed.install(sections, &METERS);
@@ -344,7 +343,7 @@ impl Forwarding {
         self.pipeline.unprobed.retain(|_, until| now < *until);
         self.pipeline.spares.plan(cx, &self.view);
         let mut roles =
-            Vec::from_iter(cx.ports.up().map(|(entry, up_since)| self.role(cx, entry, up_since)));
+            Vec::from_iter(cx.ports.up().map(|(entry, up_since)| self.role(entry, up_since)));
         let absent =
             self.logical.awaiting.iter().filter(|port| cx.ports.up_since(**port).is_none());
         roles.extend(absent.map(|&port| Role {
@@ -417,7 +416,7 @@ impl Forwarding {
         });
         all.add_paths((at, links), || hosts::paths(at, dpid, routes));
         let inputs = digest(&(setup.revision, links, of_routes.and(hosts_revision)));
-        if pipeline.cut_off.0 != inputs && setup.has_fifth_level {
+        if pipeline.cut_off.0 != inputs {
             pipeline.cut_off = (inputs, cut_off(cx));
         }
         let cut_off = &pipeline.cut_off.1;
@@ -445,14 +444,14 @@ impl Forwarding {
         all.add((base, ports), || ports::compile(at, setup, dpid, &roles, cx.vlans));
     }
 
-    fn role(&self, cx: &Context<'_>, entry: &PortEntry, up_since: Duration) -> Role {
+    fn role(&self, entry: &PortEntry, up_since: Duration) -> Role {
         let (port, view) = (entry.port.port_no, &self.view);
         let is_open = self.is_settled(up_since)
             && !self.pipeline.is_unprobed(port)
-            && self.accepts_from(cx, entry);
+            && self.accepts_from(entry);
         let (bond, is_awaiting) = (
             self.logical.bond_of(port),
-            self.logical.awaiting.contains(&port) && self.accepts_from(cx, entry),
+            self.logical.awaiting.contains(&port) && self.accepts_from(entry),
         );
         let is_pending = !view.is_link(port) && self.probes.has_neighbour(port);
         let is_spare =

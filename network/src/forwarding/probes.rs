@@ -78,7 +78,7 @@ impl Probes {
             };
             let signed = cx.keys.sign(cx.dpid, port.port_no, Reach::Cable, cx.now);
             send(lldp::encode(&signed, port.hw_addr, LINK_AGE.as_secs() as u16));
-            if cx.topology.has_segments() && !idle.contains(&port.port_no) {
+            if !idle.contains(&port.port_no) {
                 let signed = cx.keys.sign(cx.dpid, port.port_no, Reach::Segment, cx.now);
                 send(BroadcastProbe { ready, signed }.encode());
             }
@@ -198,7 +198,7 @@ impl Probes {
         in_port: PortNo,
         frame: &[u8],
     ) -> Result<Found, DropReason> {
-        let broadcast_probe = BroadcastProbe::decode(frame).filter(|_| cx.topology.has_segments());
+        let broadcast_probe = BroadcastProbe::decode(frame);
         self.learn(cx, in_port, Reach::Segment, broadcast_probe.ok_or(DropReason::Reserved)?)
     }
 
@@ -346,17 +346,14 @@ impl Probes {
         self.neighbours.is_pending(port, cx.now)
             || self.echoes.contains_key(&port)
             || self.liveness.is_closed(port)
-            || self.refuses(cx, entry)
+            || self.refuses(entry)
     }
 
-    /// Returns whether to drop frames from a port that has a neighbour but may not be a link. The neighbour's owner may learn of the
-    /// link first, but level-1 nodes do not flood to it either.
+    /// Returns whether to drop frames from a port that has a neighbour but may not be a link.
     #[inline(always)]
-    pub(super) fn refuses(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
+    pub(super) fn refuses(&self, entry: &PortEntry) -> bool {
         let port = entry.port.port_no;
-        self.neighbours.has_any(port)
-            && (!entry.may_link()
-                || (!cx.topology.has_segments() && self.neighbours.is_pending(port, cx.now)))
+        self.neighbours.has_any(port) && !entry.may_link()
     }
 }
 

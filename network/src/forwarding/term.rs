@@ -89,7 +89,7 @@ impl Forwarding {
             }
             self.view.ways = Some(cx.topology.ways(cx.dpid));
             // They may have been learnt along an earlier tree.
-            self.view.is_mixed = self.view.has_segments;
+            self.view.is_mixed = true;
             // A source that has just restarted holds down what the log knows to be probed.
             probed |= state.settled;
             gap = Duration::ZERO;

@@ -39,7 +39,7 @@ impl Forwarding {
         if let Some(host) = self.hosts.get(header.to()) {
             let port = host.port;
             let is_open = cx.ports.find_up(port).is_some_and(|(entry, up_since)| {
-                entry.sends() && self.is_settled(up_since) && self.accepts_from(cx, entry)
+                entry.sends() && self.is_settled(up_since) && self.accepts_from(entry)
             });
             return match is_open {
                 false => Route::Unknown,
@@ -84,6 +84,6 @@ impl Forwarding {
     fn tree_port(&self, cx: &Context<'_>, station: Station) -> Option<PortNo> {
         let port = self.hosts.find(station)?;
         let (entry, up_since) = cx.ports.find_up(port).filter(|(entry, _)| entry.sends())?;
-        (self.is_settled(up_since) && self.accepts_from(cx, entry)).then_some(port)
+        (self.is_settled(up_since) && self.accepts_from(entry)).then_some(port)
     }
 }

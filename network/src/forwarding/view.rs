@@ -9,8 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Debug, Default)]
 pub(super) struct View {
     pub(super) digest: u64,
-    /// Whether nodes support segments, and take frames from every cable.
-    pub(super) has_segments: bool,
+
     losses: Losses,
     pub(super) links: BTreeSet<PortNo>,
     /// Those of them that have a cable to another switch.
@@ -36,7 +35,7 @@ impl View {
         };
         Self {
             digest: topology.digest(),
-            has_segments: topology.has_segments(),
+
             losses: topology.losses(),
             cables: links
                 .iter()
@@ -66,9 +65,9 @@ impl View {
         &(&self.cables - &before.cables) | &(&self.closed - &before.closed)
     }
 
-    /// Returns whether a path to learnt addresses may be gone. Level-1 nodes use only the tree's cables, so there any change counts.
+    /// Returns whether a path to learnt addresses may be gone.
     pub(super) fn has_loss_since(&self, before: &Self) -> bool {
-        !self.has_segments || !before.has_segments || self.losses != before.losses
+        self.losses != before.losses
     }
 
     /// Returns the ports whose addresses may have become stale since `before`.

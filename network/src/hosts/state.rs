@@ -1,14 +1,12 @@
 //! What a switch's owner hands over to the next: addresses, and that the ports have been probed.
 //!
 //! ```text
-//! version 1 | postcard: settled, topology, then        address 6, port, age in seconds for each host
 //! version 2 | postcard: settled, topology, then VLAN,  address 6, port, age in seconds for each host
 //! ```
 //!
 //! Changes since an earlier state have the same form, with the port `ANY` for a host that is gone.
 //!
-//! Version 2 is used once all nodes support segments. Version 1 has only the latest location of each address. Links are not handed
-//! over: every node knows them, and the new owner gives each a full lifetime.
+//! Links are not handed over: every node knows them, and the new owner gives each a full lifetime.
 
 use super::table::{Host, Hosts, MAX_HOSTS};
 use crate::Station;
@@ -20,7 +18,6 @@ use std::time::Duration;
 /// State of one switch between two owners.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct State {
-    version: u8,
     /// Whether the last owner had probed the ports, so that flooding is safe at once.
     pub(crate) settled: bool,
     /// Digest of the topology that the hosts were learnt in.
@@ -29,17 +26,14 @@ pub(crate) struct State {
     hosts: Vec<(Station, PortNo, u16)>,
 }
 
-/// The body of either version, as it is written.
+/// The body, as it is written.
 #[derive(Deserialize, Serialize)]
 #[serde(rename = "State")]
-struct Body<Host> {
+struct Body {
     settled: bool,
     topology: u64,
-    hosts: Vec<Host>,
+    hosts: Vec<(u16, MacAddr, PortNo, u16)>,
 }
-
-type HostV1 = (MacAddr, PortNo, u16);
-type HostV2 = (u16, MacAddr, PortNo, u16);
 
 /// Why state cannot be imported.
 #[derive(Debug, thiserror::Error)]
@@ -58,7 +52,7 @@ pub enum ImportError {
     Malformed(#[from] postcard::Error),
 }
 
-/// Addresses without a VLAN.
+/// Release 0.6 writes this number for a state without hosts, before its first event at a switch.
 const FIRST: u8 = 1;
 const NEWEST: u8 = 2;
 /// At most two bytes of VLAN, six of address, five of port and three of age.
@@ -67,34 +61,21 @@ const MAX_HOST_BYTES: usize = 16;
 const MAX_BYTES: usize = 16 + MAX_HOSTS * MAX_HOST_BYTES;
 
 impl State {
-    /// Returns the state as of `now`, for a cluster whose nodes all read the newest version, or only the first.
-    pub(crate) fn new(
-        settled: bool,
-        topology: u64,
-        hosts: &Hosts,
-        now: Duration,
-        newest: bool,
-    ) -> Self {
+    /// Returns the state as of `now`.
+    pub(crate) fn new(settled: bool, topology: u64, hosts: &Hosts, now: Duration) -> Self {
         let age = |host: Host| host.silence(now).as_secs().try_into();
         let hosts =
             hosts.iter().map(|(station, host)| (station, host.port, age(host).unwrap_or(u16::MAX)));
-        let version = if newest { NEWEST } else { FIRST };
-        Self { version, settled, topology, hosts: hosts.collect() }
+        Self { settled, topology, hosts: hosts.collect() }
     }
 
-    /// Returns the bytes that the next owner reads, in the version that the state was made or read in.
+    /// Returns the bytes that the next owner reads.
     pub(crate) fn write(&self) -> Vec<u8> {
-        let Self { version, settled, topology, .. } = *self;
+        let Self { settled, topology, .. } = *self;
+        let host = |&(Station { vlan, address }, port, age_s)| (vlan, address, port, age_s);
+        let body = Body { settled, topology, hosts: self.hosts.iter().map(host).collect() };
         // postcard fails only for unsupported types, and it supports numbers, lists and tuples.
-        let written = if version == FIRST {
-            let hosts = self.hosts_v1();
-            postcard::to_extend(&Body { settled, topology, hosts }, vec![version])
-        } else {
-            let host = |&(Station { vlan, address }, port, age_s)| (vlan, address, port, age_s);
-            let hosts: Vec<HostV2> = self.hosts.iter().map(host).collect();
-            postcard::to_extend(&Body { settled, topology, hosts }, vec![version])
-        };
-        written.unwrap_or_default()
+        postcard::to_extend(&body, vec![NEWEST]).unwrap_or_default()
     }
 
     pub(crate) fn read(bytes: &[u8]) -> Result<Self, ImportError> {
@@ -105,17 +86,9 @@ impl State {
         if bytes.len() > MAX_BYTES {
             return Err(ImportError::TooLong(bytes.len()));
         }
-        if version == FIRST {
-            let Body { settled, topology, hosts } = postcard::from_bytes::<Body<HostV1>>(body)?;
-            let host = |(address, port, age_s)| (Station { vlan: 0, address }, port, age_s);
-            let hosts = hosts.into_iter().map(host).collect();
-            Ok(Self { version, settled, topology, hosts })
-        } else {
-            let Body { settled, topology, hosts } = postcard::from_bytes::<Body<HostV2>>(body)?;
-            let host = |(vlan, address, port, age_s)| (Station { vlan, address }, port, age_s);
-            let hosts = hosts.into_iter().map(host).collect();
-            Ok(Self { version, settled, topology, hosts })
-        }
+        let Body { settled, topology, hosts } = postcard::from_bytes(body)?;
+        let host = |(vlan, address, port, age_s)| (Station { vlan, address }, port, age_s);
+        Ok(Self { settled, topology, hosts: hosts.into_iter().map(host).collect() })
     }
 
     /// Returns the same state with only the hosts that are new, have moved, were heard again, or are gone since `copy`.
@@ -150,16 +123,6 @@ impl State {
             (station, Host::new(port, seen))
         })
     }
-
-    /// Returns where each address was seen last, in whatever VLAN.
-    fn hosts_v1(&self) -> Vec<HostV1> {
-        let mut last: BTreeMap<MacAddr, (u16, PortNo)> = BTreeMap::new();
-        for &(station, port, age_s) in &self.hosts {
-            let place = last.entry(station.address).or_insert((age_s, port));
-            *place = (*place).min((age_s, port));
-        }
-        last.into_iter().map(|(address, (age_s, port))| (address, port, age_s)).collect()
-    }
 }
 
 #[cfg(test)]
@@ -172,12 +135,7 @@ mod tests {
             let host = |&(n, port, age_s)| {
                 (Station { vlan: 0, address: MacAddr([n; 6]) }, PortNo(port), age_s)
             };
-            State {
-                version: NEWEST,
-                settled: true,
-                topology: 1,
-                hosts: hosts.iter().map(host).collect(),
-            }
+            State { settled: true, topology: 1, hosts: hosts.iter().map(host).collect() }
         };
         let copy = state(&[(1, 1, 5), (2, 1, 5), (3, 1, 5), (4, 1, 5)]);
         let now = state(&[(1, 1, 5), (2, 2, 5), (3, 1, 0), (5, 1, 0)]);
@@ -187,67 +145,35 @@ mod tests {
     use formats::Formats;
     use std::path::Path;
 
-    fn full(newest: bool) -> State {
+    fn full() -> State {
         let mut hosts = Hosts::default();
         for number in 0..MAX_HOSTS as u64 {
             let [_, _, address @ ..] = number.to_be_bytes();
-            let station =
-                Station { vlan: if newest { 4_095 } else { 0 }, address: MacAddr(address) };
+            let station = Station { vlan: 4_095, address: MacAddr(address) };
             hosts.learn(station, PortNo::MAX, Duration::ZERO);
         }
-        State::new(true, u64::MAX, &hosts, Duration::MAX, newest)
+        State::new(true, u64::MAX, &hosts, Duration::MAX)
     }
 
-    /// What a node of the first release reads and writes.
-    #[derive(Debug, Deserialize, PartialEq, Serialize)]
-    struct Released {
-        settled: bool,
-        topology: u64,
-        hosts: Vec<(MacAddr, PortNo, u16)>,
-    }
-
-    /// The last cluster level that changed the format.
-    const LEVEL: u32 = 2;
+    /// The format has not changed since this cluster level.
+    const LEVEL: u32 = 6;
 
     #[test]
     fn formats() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/application");
-        Formats::default()
-            .with::<Body<HostV1>>("state")
-            .with::<Body<HostV2>>("state with VLANs")
-            .check(&folder, LEVEL);
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("formats");
+        Formats::default().with::<Body>("state with VLANs").check(&folder, LEVEL);
     }
 
     #[test]
     fn the_longest_state_fits_its_bound_and_survives() {
-        for newest in [false, true] {
-            let mut state = full(newest);
-            let bytes = state.write();
-            assert!(bytes.len() <= MAX_BYTES, "{}", bytes.len());
-            let mut read = State::read(&bytes).expect("it was just written");
-            state.hosts.sort_unstable();
-            read.hosts.sort_unstable();
-            assert!(read == state);
-        }
-        assert!(full(true).write().len() > MAX_BYTES - 32, "the bound is not too high");
-    }
-
-    #[test]
-    fn nodes_of_the_first_release_read_the_first_version_and_are_read() {
-        let at = |vlan, last| Station { vlan, address: MacAddr([2, 0, 0, 0, 0, last]) };
-        let mut hosts = Hosts::default();
-        hosts.learn(at(10, 1), PortNo(3), Duration::from_secs(1));
-        hosts.learn(at(20, 1), PortNo(4), Duration::from_secs(2));
-        let bytes = State::new(true, 7, &hosts, Duration::from_secs(2), false).write();
-        let (version, body) = bytes.split_first().expect("it has a version");
-        let released: Released = postcard::from_bytes(body).expect("it is in its form");
-        let last = (at(0, 1).address, PortNo(4), 0);
-        assert_eq!(*version, 1);
-        assert_eq!(released, Released { settled: true, topology: 7, hosts: vec![last] });
-        let written = postcard::to_extend(&released, vec![1]).expect("it can be written");
-        let read = State::read(&written).expect("the form is known");
-        assert_eq!((read.settled, read.topology), (true, 7));
-        assert_eq!(read.hosts, [(at(0, 1), PortNo(4), 0)]);
+        let mut state = full();
+        let bytes = state.write();
+        assert!(bytes.len() <= MAX_BYTES, "{}", bytes.len());
+        let mut read = State::read(&bytes).expect("it was just written");
+        state.hosts.sort_unstable();
+        read.hosts.sort_unstable();
+        assert!(read == state);
+        assert!(full().write().len() > MAX_BYTES - 32, "the bound is not too high");
     }
 
     #[test]
@@ -256,7 +182,7 @@ mod tests {
         let station = Station { vlan: 5, address };
         let mut hosts = Hosts::default();
         hosts.learn(station, PortNo(1), at(1_000));
-        let state = State::new(true, 0, &hosts, at(1_030), true);
+        let state = State::new(true, 0, &hosts, at(1_030));
         let told: Vec<_> = state.hosts(at(50)).collect();
         assert_eq!(told, [(station, Host::new(PortNo(1), at(20)))]);
     }
@@ -267,12 +193,11 @@ mod tests {
         assert!(matches!(State::read(&[9]), Err(ImportError::Version(9))));
         let long = vec![NEWEST; MAX_BYTES + 1];
         assert!(matches!(State::read(&long), Err(ImportError::TooLong(_))));
-        for newest in [false, true] {
-            let bytes = full(newest).write();
-            for len in 1..100 {
-                let read = State::read(&bytes[..len]);
-                assert!(matches!(read, Err(ImportError::Malformed(_))), "{len}");
-            }
+
+        let bytes = full().write();
+        for len in 1..100 {
+            let read = State::read(&bytes[..len]);
+            assert!(matches!(read, Err(ImportError::Malformed(_))), "{len}");
         }
     }
 }

@@ -40,8 +40,6 @@ pub(crate) struct Needs {
 pub(super) const HOST: u16 = 100;
 /// Lifetime of a flow that needs the controller, in seconds: it must go if the controller does.
 pub(super) const NEEDS_CONTROLLER_S: u16 = 3;
-/// `NX_HASH_FIELDS_ETH_SRC`.
-const BY_SENDER: u16 = 0;
 /// `NX_HASH_FIELDS_SYMMETRIC_L4`: Ethernet and IP addresses, and the ports of TCP.
 const BY_CONVERSATION: u16 = 1;
 
@@ -118,7 +116,7 @@ pub(super) fn locate(
 /// Returns the next hops from `dpid` to each other switch. Among several, the switch leaves out those that are down by itself.
 pub(crate) fn paths(at: Layout, dpid: Dpid, routes: &Routes) -> Section {
     let mut flows = Flows::default();
-    let fields = if at.has_fifth_level { BY_CONVERSATION } else { BY_SENDER };
+
     for (to, ports) in routes.reached().map(|to| (to, routes.to(to))) {
         let choose = |fields| match ports {
             [port] => set_port(*port),
@@ -133,9 +131,9 @@ pub(crate) fn paths(at: Layout, dpid: Dpid, routes: &Routes) -> Section {
             let actions = at.leave().into_iter().chain([choose(fields), at.run(Stage::Egress)]);
             flows.add(at.flow(Stage::Path, priority, &packets.with(key::METADATA, to.0), actions));
         };
-        add(1, Cube::any(), fields);
+        add(1, Cube::any(), BY_CONVERSATION);
         // Later fragments show neither ports nor, in IPv6, their protocol. A switch on the way that tracks connections needs them all.
-        for family in [IPV4, IPV6].into_iter().filter(|_| at.has_fifth_level && ports.len() > 1) {
+        for family in [IPV4, IPV6].into_iter().filter(|_| ports.len() > 1) {
             add(
                 3,
                 Cube::any().with(key::ETH_TYPE, family).with_masked(
@@ -164,7 +162,7 @@ mod tests {
         let cables = [link(1, 1, 2, 1), link(1, 2, 2, 2)];
         let topology =
             Topology::with_segments(cables.into_iter().flat_map(|it| [it, it.reversed()]), []);
-        let at = Layout::new(&Setup { has_fifth_level: true, ..Setup::default() }, true);
+        let at = Layout::new(&Setup::default(), true);
         let mut flows = paths(at, Dpid(1), &topology.routes(Dpid(1))).to_vec();
         flows.sort_by_key(|flow| std::cmp::Reverse(flow.priority));
         let texts = Vec::from_iter(flows.iter().map(|flow| ofctl::flow(flow).to_string()));

@@ -65,8 +65,7 @@ pub(crate) struct Layout {
     own: TableId,
     has_meters: bool,
     has_standard_copy: bool,
-    has_fifth_level: bool,
-    has_sixth_level: bool,
+
     lacks_port_translation: bool,
 }
 
@@ -97,8 +96,7 @@ impl Layout {
             own: setup.table,
             has_meters,
             has_standard_copy: setup.has_standard_copy,
-            has_fifth_level: setup.has_fifth_level,
-            has_sixth_level: setup.has_sixth_level,
+
             lacks_port_translation: setup.lacks_port_translation,
         }
     }

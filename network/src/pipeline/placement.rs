@@ -7,8 +7,7 @@ use super::Stage;
 use super::inner::{Table, stage_of_step};
 use crate::declared::Setup;
 use openflow::TableId;
-use std::ops::Range;
-use tables::layout::Span;
+
 use tables::layout::tables::{PIPELINE, STEPS};
 
 /// The tables of the inner steps, and then those of the stages.
@@ -22,9 +21,7 @@ impl Placement {
     pub(super) fn of(setup: &Setup) -> Self {
         let is_taken =
             |table| table == setup.table.0 || setup.flows.tables.contains(&TableId(table));
-        if !setup.has_fifth_level {
-            return Self::in_rows(is_taken);
-        }
+
         let mut spares = (1..STEPS.first).rev().filter(|table| !is_taken(*table));
         // Tracked packets return to this stage before they are judged.
         let of_select = spares.next();
@@ -33,19 +30,6 @@ impl Placement {
             usual if index == index_of(Stage::Select) => of_select.unwrap_or(usual),
             usual => spares.next().unwrap_or(usual),
         }))
-    }
-
-    /// Release 0.4 gives the stages, and then the steps, the highest free tables in a row.
-    fn in_rows(is_taken: impl Fn(u8) -> bool) -> Self {
-        let free = |usual: Span<u8>, used: Range<u8>| {
-            let row = |first| first..first + (usual.last - usual.first) + 1;
-            let is_free =
-                |first: &u8| !row(*first).any(|table| is_taken(table) || used.contains(&table));
-            row((1..=usual.first).rfind(is_free).unwrap_or(usual.first))
-        };
-        let stages = free(PIPELINE, 0..0);
-        let mut tables = free(STEPS, stages.clone()).chain(stages);
-        Self(std::array::from_fn(|_| tables.next().unwrap_or_default()))
     }
 
     pub(super) fn table(&self, table: Table) -> TableId {

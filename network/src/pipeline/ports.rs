@@ -139,11 +139,9 @@ fn add_echoes(at: Layout, dpid: Dpid, role: &Role, flows: &mut Flows) {
         .map(|to| role.frames().with(key::ETH_TYPE, EXPERIMENTAL).with(key::ETH_DST, to));
     let echo = [Action::set_field(key::ETH_DST, ECHO_REPLY), Action::output(PortNo::IN_PORT)];
     flows.add(at.flow(Stage::Port, ECHO, &requests, echo.clone()));
-    if at.has_fifth_level {
-        let sign = Action::set_field(key::ETH_SRC, source_address(dpid, role.port));
-        flows.add(at.flow(Stage::Entry, ECHOES, &requests, [sign].into_iter().chain(echo)));
-        flows.add(at.flow(Stage::Entry, ECHOES, &replies, [Action::output(PortNo::CONTROLLER)]));
-    }
+    let sign = Action::set_field(key::ETH_SRC, source_address(dpid, role.port));
+    flows.add(at.flow(Stage::Entry, ECHOES, &requests, [sign].into_iter().chain(echo)));
+    flows.add(at.flow(Stage::Entry, ECHOES, &replies, [Action::output(PortNo::CONTROLLER)]));
 }
 
 fn add_reserved(at: Layout, flows: &mut Flows) {

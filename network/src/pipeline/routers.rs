@@ -72,7 +72,7 @@ pub(super) fn choose(
     let stations: Vec<_> = routers.iter().map(|router| router.map(|host| host.station)).collect();
     let number = digest(&(fields, Vec::from_iter(stations.iter().flatten())));
     let mut actions = hash(number as u32, 0, &up, &[]);
-    for basis in (0..TRIES).rev().filter(|_| at.has_sixth_level && up.len() < routers.len()) {
+    for basis in (0..TRIES).rev().filter(|_| up.len() < routers.len()) {
         actions = hash(digest(&(fields, &stations, basis)) as u32, basis, routers, &actions);
     }
     Some(actions)

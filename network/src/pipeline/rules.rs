@@ -127,7 +127,7 @@ pub(crate) fn rates(setup: &Setup, dpid: Dpid) -> BTreeMap<usize, MeterMod> {
             Rate::Packets(rate) => Some((index, MeterFlags::PKTPS, rate, 1)),
             Rate::Kilobits(rate) => Some((index, MeterFlags::KBPS, rate, 530)),
         });
-    let numbered = setup.policy.numbered_rules_of(dpid).filter(|_| setup.has_sixth_level);
+    let numbered = setup.policy.numbered_rules_of(dpid);
     let logs =
         numbered.into_iter().flat_map(|list| &list.rules).enumerate().filter(|(_, rule)| rule.logs);
     let logs = logs.map(|(index, _)| (index, MeterFlags::PKTPS, LOGS_PER_SECOND, LOGS_PER_SECOND));

@@ -40,8 +40,7 @@ fn incoming() -> Link {
 
 fn owner(unattended: &[u64]) -> Bench {
     let policy = Arc::new(Policy { mode: Mode::Switched, ..Policy::default() });
-    let setup =
-        declared::Setup { policy, has_pipeline: true, has_fifth_level: true, ..Default::default() };
+    let setup = declared::Setup { policy, has_pipeline: true, ..Default::default() };
     let topology = Topology::with_segments([incoming(), incoming().reversed()], [])
         .with_unattended(unattended.iter().copied().map(Dpid).collect())
         .with_spares([(Dpid(2), [].into())].into());
@@ -90,7 +89,7 @@ fn answer(bench: &mut Bench, cable: Cable, commands: &[Command]) {
 
 /// Lets the switch stay with each of three nodes for `term`, for 20 s; returns when this node suspected the cable.
 fn suspicion_while_moving(cable: Cable, term: Duration) -> Option<Duration> {
-    let mut bench = at_sixth_level();
+    let mut bench = owner(&[]);
     let began = bench.now;
     while bench.now < began + Duration::from_secs(20) {
         let state = bench.app.export();
@@ -169,7 +168,7 @@ fn a_switch_that_keeps_moving_loses_its_dead_cable_and_no_other() {
 #[test]
 fn a_term_begins_with_an_echo_request_only_after_a_short_one() {
     for (ticks, is_expected) in [(0, true), (2, false)] {
-        let mut bench = at_sixth_level();
+        let mut bench = owner(&[]);
         let mut begin = |ticks| {
             let state = bench.app.export();
             bench.app.disowned();
@@ -205,28 +204,22 @@ fn a_flood_that_returns_to_a_failed_segment_is_not_flooded_again() {
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4], "the host may repeat its frame");
 }
 
-fn at_sixth_level() -> Bench {
-    let mut bench = owner(&[]);
-    bench.setup.has_sixth_level = true;
-    bench
-}
-
 #[test]
 fn a_silent_cable_is_suspected_long_before_it_fails() {
-    let mut bench = at_sixth_level();
+    let mut bench = owner(&[]);
     assert!(until(AppEvent::LinkSuspected, &mut bench, DEAD, 22).is_some());
     assert_eq!(failure(&mut bench, DEAD, 100), Some(50));
 }
 
 #[test]
 fn a_cable_that_brings_only_echoes_is_suspected_and_does_not_fail() {
-    assert!(until(AppEvent::LinkSuspected, &mut at_sixth_level(), SOUND, 100).is_some());
-    assert_eq!(failure(&mut at_sixth_level(), SOUND, 300), None);
+    assert!(until(AppEvent::LinkSuspected, &mut owner(&[]), SOUND, 100).is_some());
+    assert_eq!(failure(&mut owner(&[]), SOUND, 300), None);
 }
 
 #[test]
 fn a_link_ages_only_while_its_switch_answers() {
-    let mut bench = at_sixth_level();
+    let mut bench = owner(&[]);
     assert_eq!(until(AppEvent::LinkLost, &mut bench, Cable { replies: false, ..DEAD }, 600), None);
     assert!(until(AppEvent::LinkLost, &mut bench, Cable { echoes: false, ..SOUND }, 130).is_some());
 }
@@ -253,7 +246,7 @@ fn a_switch_that_confirms_nothing_gets_one_round_of_probes_and_opens_no_port() {
 
 #[test]
 fn a_port_that_went_down_during_a_pause_loses_its_link_at_once() {
-    let mut bench = at_sixth_level();
+    let mut bench = owner(&[]);
     bench.tick();
     let status = PortStatus { reason: PortReason::MODIFY, port: port(1, false) };
     bench.ports.update(&status, bench.now);

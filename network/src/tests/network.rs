@@ -21,8 +21,7 @@ pub(super) struct Network {
     /// What the log says of links, and of those that only broadcast probes cross.
     links: BTreeSet<Link>,
     paths: BTreeSet<Link>,
-    /// Whether the nodes support segments.
-    has_segments: bool,
+
     /// Ports of bridges that are none of ours, and what these have learnt.
     bridges: BTreeMap<u64, BTreeSet<u32>>,
     learnt: BTreeMap<(u64, u16, MacAddr), u32>,
@@ -130,10 +129,8 @@ impl Network {
         network
     }
 
-    /// Enables segments, as in a cluster without level-1 nodes.
-    pub(super) fn with_segments(mut self) -> Self {
-        self.has_segments = true;
-        self.topologies.fill(Topology::with_segments([], []));
+    /// Gives the nodes a directory of hosts.
+    pub(super) fn with_directories(mut self) -> Self {
         self.directories.fill(Some(Directory::default()));
         self
     }
@@ -358,10 +355,7 @@ impl Network {
         for (node, delay) in self.log_delay.clone().into_iter().enumerate() {
             self.sent += 1;
             let (links, paths) = (self.links.iter().copied(), self.paths.iter().copied());
-            let topology = match self.has_segments {
-                true => Topology::with_segments(links, paths),
-                false => Topology::new(links),
-            };
+            let topology = Topology::with_segments(links, paths);
             self.updates.insert((self.now + delay, self.sent), (node, topology));
         }
     }

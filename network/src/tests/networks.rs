@@ -12,7 +12,7 @@ const MESH: &[(u64, u64)] = &[(1, 2), (1, 3), (1, 4), (2, 3), (2, 4), (3, 4)];
 
 /// Returns the network as level-1 nodes run it, and as others do.
 fn at_both_levels(switches: u64, cables: &[(u64, u64)]) -> [Network; 2] {
-    [Network::new(switches, cables), Network::new(switches, cables).with_segments()]
+    [Network::new(switches, cables), Network::new(switches, cables).with_directories()]
 }
 
 /// Hosts broadcast every 10 ms for a while; returns how many frames they sent, with numbers from 1.
@@ -203,7 +203,7 @@ fn a_plain_bridge_between_two_switches_makes_no_loop_and_its_hosts_are_served() 
 #[test]
 fn of_the_ports_at_a_plain_bridge_the_lowest_serves_it_and_the_others_are_reported() {
     let cables = &[(1, 2), (2, 3), (1, BRIDGE), (3, BRIDGE)];
-    let mut network = Network::new(3, cables).with_segments().settled();
+    let mut network = Network::new(3, cables).with_directories().settled();
     network.run(MS(2_000));
     let blocked = Loop { port: PortNo(2), behind: LoopCause::Segment(Dpid(1), PortNo(2)) };
     assert_eq!(network.loops, BTreeMap::from([(3, vec![blocked])]));
@@ -227,7 +227,7 @@ fn switches_that_only_a_plain_bridge_joins_reach_each_other() {
 fn a_plain_bridge_that_is_a_loop_in_itself_is_cut_off() {
     // Two bridges with two cables between them, behind s2.
     let cables = &[(1, 2), (2, BRIDGE), (BRIDGE, BRIDGE + 1), (BRIDGE, BRIDGE + 1)];
-    let mut network = Network::new(2, cables).with_segments().settled();
+    let mut network = Network::new(2, cables).with_directories().settled();
     network.run(MS(1_100));
     let blocked = Loop { port: PortNo(2), behind: LoopCause::Itself };
     assert_eq!(network.loops[&2], [blocked]);

@@ -1,10 +1,10 @@
 //! Checks the types that are stored or sent against the released formats.
 //!
 //! Records are written by position (postcard): a field that is added, removed or moved makes them unreadable. So the shape of
-//! each type lies in a file beside the crate that owns it, one file for each cluster level:
+//! each type lies in a file beside the crate that owns it, for the last release's level and for the newest:
 //!
-//! - `formats/level-N.json` of a released level never changes. Every later build must read what it describes: structures stay as
-//!   they are, and enumerations only gain variants at their end.
+//! - `formats/level-N.json` of the last release never changes. This build must read what it describes: structures stay as they
+//!   are, and enumerations only gain variants at their end. That release has passed the same check, so it covers all earlier ones.
 //! - The file of the newest level says what the code is now. Until that level is released, `BLESS=1 cargo test formats` writes it
 //!   anew, so that a change of a type that is stored or sent shows in the commit that makes it.
 
@@ -18,7 +18,7 @@ use std::path::Path;
 use tracer::Shapes;
 
 /// The highest level that a release has.
-const RELEASED: u32 = 5;
+const RELEASED: u32 = 6;
 
 /// Types that are stored or sent, each with all that it is made of.
 #[derive(Debug, Default)]
@@ -37,7 +37,7 @@ impl Formats {
         self
     }
 
-    /// Compares the types with what lies in `folder` about them, the levels up to `newest`.
+    /// Compares the types with what lies in `folder` about them. `newest` is the last level that may have changed them.
     ///
     /// # Panics
     ///
@@ -48,11 +48,11 @@ impl Formats {
 
     fn check_or_write(&self, folder: &Path, newest: u32, bless: bool) {
         let file = |level: u32| folder.join(format!("level-{level}.json"));
-        for level in 1..newest {
-            let unread = unreadable(&read(&file(level)), &self.0);
+        if newest > RELEASED {
+            let unread = unreadable(&read(&file(RELEASED)), &self.0);
             assert!(
                 unread.is_empty(),
-                "release data of level {level} could not be read any more:\n{}\n\
+                "release data of level {RELEASED} could not be read any more:\n{}\n\
                  next: leave the type as it is, and put what is new into a type of its own (docs/formats.md)",
                 unread.join("\n")
             );

@@ -94,15 +94,6 @@ impl Api for Witness {
 
     fn serve_admin(
         &self,
-        port: TcpListener,
-        node: Handles,
-        stop: oneshot::Receiver<()>,
-    ) -> Serving {
-        self.server.serve_admin(port, node, stop)
-    }
-
-    fn serve_admin_on(
-        &self,
         port: net::TcpListener,
         node: Handles,
         stop: oneshot::Receiver<()>,
@@ -110,15 +101,11 @@ impl Api for Witness {
         if node.registry.apps.names().any(|name| name == Tickets::NAME) {
             tokio::spawn(Tickets::run(Arc::clone(&node.registry)));
         }
-        self.server.serve_admin_on(port, node, stop)
+        self.server.serve_admin(port, node, stop)
     }
 
-    fn serve_http(&self, port: TcpListener, node: Handles) -> Serving {
+    fn serve_http(&self, port: net::TcpListener, node: Handles) -> Serving {
         self.server.serve_http(port, node)
-    }
-
-    fn serve_http_on(&self, port: net::TcpListener, node: Handles) -> Serving {
-        self.server.serve_http_on(port, node)
     }
 
     fn serve_waiting(&self, port: TcpListener, config: &Config, metrics: Metrics) -> Serving {

@@ -28,9 +28,7 @@ pub struct Options {
     /// What sorts of faults, separated by commas; all of them if not given.
     #[arg(long, value_enum, value_delimiter = ',')]
     pub sorts: Vec<FaultKind>,
-    /// Has no effect: every search is strict.
-    #[arg(long, hide = true)]
-    pub strict: bool,
+
     /// Threads that search.
     #[arg(long, default_value_t = 2)]
     pub threads: usize,
@@ -66,7 +64,7 @@ pub fn run(options: &Options) -> Result<Outcome, Failure> {
     let sorts = if options.sorts.is_empty() { &FaultKind::ALL[..] } else { &options.sorts };
     let mut scenario =
         Scenario::new(protocol, usize::from(candidates), packets).with(faults, sorts);
-    (scenario.rule, scenario.strict) = (options.rule, options.strict);
+    scenario.rule = options.rule;
     let started = Instant::now();
     let found = model::check(&scenario, options.threads);
     let seconds = started.elapsed().as_secs_f64();

@@ -4,7 +4,6 @@ use crate::harness::{Failure, Form};
 use migration::Protocol;
 use migration::delivery::Delivery;
 use serde::Serialize;
-use state::Level;
 use std::collections::BTreeMap;
 use std::num::NonZero;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -65,9 +64,6 @@ pub struct Options {
     /// Injects only this fault.
     #[arg(long, value_enum)]
     pub only: Option<Fault>,
-    /// Level of the cluster: 1 while one of its members runs release 0.1.
-    #[arg(long, default_value_t = Level::NEWEST.0, value_parser = clap::value_parser!(u32).range(1..=i64::from(Level::NEWEST.0)))]
-    pub level: u32,
     /// Breaks a rule on purpose.
     #[arg(long, value_enum)]
     pub mutant: Option<Mutant>,
@@ -89,7 +85,7 @@ impl Default for Options {
     fn default() -> Self {
         let scenario = Scenario::default();
         let Scenario { seed, migrations, faults, power_cuts, everyday, only, .. } = scenario;
-        let Scenario { protocol, level, mutant, trace, .. } = scenario;
+        let Scenario { protocol, mutant, trace, .. } = scenario;
         Self {
             seed,
             runs: 1,
@@ -107,7 +103,7 @@ impl Default for Options {
             more_nodes: scenario.more_nodes,
             delivery: scenario.delivery,
             only,
-            level: level.0,
+            
             mutant,
             trace,
             everywhere: false,
@@ -267,7 +263,7 @@ impl Options {
             delivery: self.delivery,
             only,
             protocol,
-            level: Level(self.level),
+
             mutant,
             trace,
         }

@@ -6,7 +6,6 @@ use migration::delivery::Delivery::{self, AtLeastOnce, BestEffort, ExactlyOnce};
 use migration::gate::Order;
 use migration::protocol::{Fact, Rule, Step, Table};
 use migration::{Protocol, Rule as Choice};
-use state::Level;
 use stateright::Model;
 use std::collections::HashMap;
 use worlds::crashes;
@@ -189,19 +188,6 @@ fn two_faults_leave_one_owner_and_no_residue() {
 }
 
 // What is known not to hold.
-
-/// The first release did so, and a cluster with a member that runs it still does.
-#[test]
-#[ignore = "test-all: slow"]
-fn at_the_first_level_others_can_leave_a_hand_over_open_or_have_it_forget_what_a_candidate_heard() {
-    for kind in [FaultKind::Usurped, FaultKind::SwitchGone, FaultKind::SessionLost] {
-        let scenario = Scenario::new(Protocol::Erc, 1, 1).with(1, &[kind]);
-        assert!(check(&scenario, 1).broken.is_empty(), "{kind:?}");
-        let found = check(&Scenario { level: Level::FIRST, ..scenario }, 1);
-        let (property, moves) = broken(&found).unwrap_or_else(|| panic!("{kind:?}: {found:?}"));
-        println!("{kind:?}: {property}, after {moves} moves");
-    }
-}
 
 #[test]
 fn the_published_elasticon_and_the_naive_take_over_are_not_exact() {

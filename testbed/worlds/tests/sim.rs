@@ -7,7 +7,6 @@ mod rare;
 use clap::ValueEnum;
 use migration::Protocol;
 use migration::delivery::Delivery;
-use state::Level;
 use worlds::sim::{self, Activity, Fault, Mutant, Scenario, Tally, Workload};
 
 #[test]
@@ -243,7 +242,6 @@ fn a_backlog_moves_with_its_switch(scale: u64) {
         }
         assert_exercised(&sum, &[(Activity::BacklogMoved, 20 * scale)]);
         all.add(&sum);
-        campaign(&Scenario { level: Level::THIRD, faults: 0, ..scenario }, scale);
     }
     assert_exercised(&all, &[(Activity::BacklogFinished, scale)]);
 }

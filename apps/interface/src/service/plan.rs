@@ -80,7 +80,7 @@ impl Plan {
         self.add(dpid, Kind::Flow, flow)
     }
 
-    /// Adds an entry of the pipeline. It needs cluster level 4.
+    /// Adds an entry of the pipeline.
     pub fn entry(&mut self, name: impl Into<String>, entry: Entry) {
         self.entries.insert(name.into(), (self.stage, Arc::new(entry)));
     }

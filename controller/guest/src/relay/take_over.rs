@@ -71,10 +71,7 @@ impl Relay {
         self.tenure = match (host.say(), self.tenure) {
             (Writer::Theirs(owner), before) => {
                 // The switch may have left before the configuration has reached it.
-                if before == Tenure::Owner(Arrival::First)
-                    && self.opening.is_writing()
-                    && host.has_notes()
-                {
+                if before == Tenure::Owner(Arrival::First) && self.opening.is_writing() {
                     (self.in_force, self.is_judged) = (InForce::Unknown, false);
                 }
                 if !matches!(before, Tenure::Standby { owner: known, .. } if known == Some(owner)) {
@@ -241,9 +238,7 @@ impl Relay {
             InForce::Other(old) => old.precedes(self.opened_at, margin).then(|| old.clone()),
             InForce::Own => None,
             // The owner has had no time to tell its configuration. What guests have learnt since is no sign of a new one.
-            InForce::Unknown if host.has_notes() && !self.opening.is_missing_from(inventory) => {
-                None
-            }
+            InForce::Unknown if !self.opening.is_missing_from(inventory) => None,
             InForce::Unknown => {
                 let before = self.opened_at.checked_sub(TOGETHER);
                 let is_older = |found| before.is_some_and(|time| inventory.had_at(found, time));

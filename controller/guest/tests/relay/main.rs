@@ -42,7 +42,7 @@ struct Node {
     to_owner: Vec<Message>,
     notes: Vec<GuestNote>,
     has_room: bool,
-    has_notes: bool,
+
     counts: Vec<Count>,
 }
 
@@ -189,7 +189,7 @@ impl Node {
             to_owner: vec![],
             notes: vec![],
             has_room: true,
-            has_notes: false,
+
             counts: vec![],
         };
         node.switch.connect(ConnectionId(1), &mut vec![]);
@@ -251,10 +251,6 @@ impl Host for Node {
 
     fn send_note(&mut self, _: NodeId, note: GuestNote) {
         self.notes.push(note);
-    }
-
-    fn has_notes(&self) -> bool {
-        self.has_notes
     }
 
     fn guest_has_room(&self) -> bool {

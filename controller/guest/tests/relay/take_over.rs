@@ -174,7 +174,7 @@ fn a_failover_changes_a_flow_in_use_only_if_it_is_the_guests_own_or_a_port_has_c
 
 #[test]
 fn a_move_before_the_owner_has_told_its_configuration_keeps_what_was_learnt() {
-    let mut node = Node { has_notes: true, ..Node::new(STANDBY) };
+    let mut node = Node::new(STANDBY);
     [1, 2].into_iter().for_each(|priority| node.feed(Xid(0), &Message::FlowMod(flow(priority))));
     node.now += Duration::from_secs(10);
     let rig = Rig { relay: Relay::open(&mut node, VERSION, TIMEOUTS), node }.greeted();

@@ -132,6 +132,9 @@ fn next_step(problem: &Problem, has_quorum: bool) -> String {
         Problem::Waits { .. } | Problem::NoLeader(_) | Problem::NoLease(_) | Problem::LevelRises(_) => {
             "wait for it: baton wait --for healthy".to_owned()
         }
+        Problem::LevelTooLow(_) => {
+            "upgrade each member that runs a release before 0.6, and remove each that is gone for good: baton node list -o wide; baton node remove NODE --force-dead".to_owned()
+        }
         // The log may be out of date, and takes no command.
         Problem::NodeDown(_) | Problem::NodeLeft(_) if !has_quorum => reach.to_owned(),
         _ if !has_quorum => "look again once this node is in contact with a majority".to_owned(),
@@ -203,6 +206,7 @@ pub(crate) fn kind(problem: &Problem) -> &'static str {
         Problem::Reconnecting { .. } => "switches-reconnecting",
         Problem::WritesStall { .. } => "writes-stall",
         Problem::LevelRises(_) => "level-rises",
+        Problem::LevelTooLow(_) => "level-too-low",
         Problem::ToleranceLow { .. } => "tolerance-low",
         Problem::NotJoined(..) => "node-not-joined",
         Problem::MajorityLost { .. } => "majority-lost",

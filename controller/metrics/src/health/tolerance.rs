@@ -7,7 +7,7 @@ use super::Health;
 use baton_proto::admin::Tolerance;
 use consensus::MAX_VOTERS;
 use migration::NodeId;
-use state::{Level, Ownership};
+use state::Ownership;
 use std::collections::BTreeSet;
 
 /// Returns how many voters can fail at once if each of `voter_sets` needs a majority. The `silent` nodes count as failed.
@@ -27,8 +27,7 @@ pub fn tolerance(
     let failures = voter_sets.iter().map(spare).min().filter(|_| health.lease_valid);
     let members = health.members.iter().chain(state.names().keys());
     let members: BTreeSet<_> = members.filter(|node| !state.retired().contains_key(node)).collect();
-    let voters =
-        if state.level() < Level::FOURTH { members.len() } else { members.len().min(MAX_VOTERS) };
+    let voters = members.len().min(MAX_VOTERS);
     Tolerance {
         failures: failures.unwrap_or_default() as u32,
         intended: (voters.saturating_sub(1) / 2) as u32,
@@ -61,7 +60,7 @@ mod tests {
         let enrol =
             |disk| Op::Enrol { naming: Naming { name: "a".to_owned(), disk }, above: NodeId(0) };
         let founding =
-            vec![Op::Raise(Level::FOURTH), enrol(1), register(1), register(2), register(3)];
+            vec![Op::Raise(state::Level::NEWEST), enrol(1), register(1), register(2), register(3)];
         let (old, rest, new): (&[u64], &[u64], &[u64]) = (&[1, 2, 3], &[2, 3], &[2, 3, 4]);
         assert_eq!(after(founding, old, &[old]), (1, 1));
         assert_eq!(after(vec![Op::NodesDown { nodes: vec![(NodeId(1), 1)] }], old, &[old]), (0, 1));

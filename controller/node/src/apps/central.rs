@@ -16,7 +16,7 @@ use seat::apps::chain::Presence;
 use seat::apps::effects::Effects;
 use seat::apps::{AppNote, digest};
 use seat::{Body, HandOver};
-use state::{AppWrite, EventWrite, Level, Op, Refusal};
+use state::{AppWrite, EventWrite, Op, Refusal};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -125,10 +125,9 @@ impl Host {
             && self.log.consensus.read(|state| {
                 let kept =
                     state.app_record(CLUSTER, &self.slot().name).map(|record| &record.durable);
-                state.level() >= Level::FOURTH
-                    && kept.is_none_or(|it| {
-                        it.is_empty() || (manifest.oldest..=manifest.version).contains(&it.version)
-                    })
+                kept.is_none_or(|it| {
+                    it.is_empty() || (manifest.oldest..=manifest.version).contains(&it.version)
+                })
             });
         can_run.then_some(manifest.version)
     }
@@ -368,7 +367,6 @@ impl Term<'_> {
             Ok(effects) => effects,
             Err(why) => return Ok(Some(Err(why))),
         };
-        let log = &self.host.log;
         self.unsaved.extend(self.agenda.take_changes());
         let mut agenda = (!effects.additions.is_empty()).then(|| self.agenda.clone());
         let added = agenda.as_mut().map_or_else(Vec::new, |agenda| {
@@ -393,9 +391,6 @@ impl Term<'_> {
         if let Some(agenda) = agenda {
             self.agenda = agenda;
         }
-        if let Err(refusal) = log.propose_all(effects.declarations).await.map_err(|_| Ended)? {
-            self.host.slot().fail(&format!("a flow was not declared: {refusal}"));
-        }
         Ok(Some(Ok(effects.response)))
     }
 
@@ -408,8 +403,7 @@ impl Term<'_> {
             ));
         }
         limits::check(reply, &self.state).map_err(|error| error.to_string())?;
-        let effects = Effects::at_level(
-            self.host.log.consensus.read(|state| state.level()),
+        let effects = Effects::of(
             &self.host.slot().name,
             CLUSTER,
             std::mem::take(&mut reply.commands),

@@ -16,7 +16,7 @@ use network::entries::Entry;
 use network::pipeline::flat::ENTRIES_STATE;
 use openflow::Dpid;
 use state::{
-    AppWrite, Declaration, Declarations, Done, EntriesChange, Level, ObjectKind, Op, Ownership,
+    AppWrite, Declaration, Declarations, Done, EntriesChange, ObjectKind, Op, Ownership,
     SERVICE_OBJECTS, is_managed, service_actor,
 };
 use std::collections::BTreeMap;
@@ -49,8 +49,6 @@ struct Inputs {
 enum Stop {
     /// The log has changed, or does not answer.
     Stale,
-    /// Older nodes cannot read the entries, so the flows of their last plan stay.
-    Upgrading,
     /// The operator must know of this.
     Failed(String),
 }
@@ -199,17 +197,6 @@ impl Planner {
                     && plan.state.is_empty(),
             ),
             Err(Stop::Stale) => return Some(PAUSE),
-            Err(Stop::Upgrading) => {
-                let known = inputs
-                    .items
-                    .get(STATUS)
-                    .and_then(|it| serde_json::from_str::<Status>(&it.value).ok());
-                if known.is_some_and(|it| it.revision == status.revision) {
-                    return Some(RETRY_AFTER);
-                }
-                status.error = Some("it comes into force when all nodes are upgraded".to_owned());
-                (Some(RETRY_AFTER), false)
-            }
             Err(Stop::Failed(why)) => {
                 status.error = Some(clip(&why));
                 (Some(RETRY_AFTER), false)
@@ -220,11 +207,6 @@ impl Planner {
     }
 
     async fn put_in_force(&self, inputs: &Inputs, plan: &Plan) -> Result<(), Stop> {
-        if !plan.entries.is_empty()
-            && self.member.log.consensus.read(Ownership::level) < Level::FOURTH
-        {
-            return Err(Stop::Upgrading);
-        }
         let (mut revision, known) = inputs.network.entries.of(&self.name);
         let prefix = format!("{SERVICE_OBJECTS}{}/", self.name);
         let mut revisions = inputs.declared.iter().map(|(dpid, it)| (*dpid, it.revision)).collect();

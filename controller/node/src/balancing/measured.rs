@@ -79,7 +79,7 @@ pub fn with_round_trips(mut input: Input, reply: &ListLoadsReply) -> Input {
 pub(super) fn demands(input: &Input, reply: &ListLoadsReply) -> BTreeMap<Dpid, Demand> {
     let demand = |load: &Load| {
         let (dpid, Load { backlog, wait_ms, .. }) = (load.dpid.parse().ok()?, load.clone());
-        // Releases before 0.4 report only what they have answered.
+        // Without a measured time for a packet-in, only the answers are known.
         let (offered_per_s, service_s) = match load.service_us > 0.0 {
             true => (load.offered_per_s, load.service_us / 1e6),
             false => (load.packet_ins_per_s, load.processor / load.packet_ins_per_s.max(1.0)),

@@ -237,26 +237,11 @@ async fn query(node: &Member, wanted: impl Fn(NodeId) -> bool) -> Answers {
     for (&other, address) in others {
         let (node, address) = (node.clone(), address.clone());
         asked.spawn(async move {
-            let answer = standing(&node, other, &address).await;
+            let answer = joining::standing(&node.security, node.log.id, other, &address).await;
             (other, (address, answer.map_err(|status| status.message().to_owned())))
         });
     }
     asked.join_all().await.into_iter().collect()
-}
-
-async fn standing(
-    node: &Member,
-    other: NodeId,
-    address: &str,
-) -> Result<StandingReply, tonic::Status> {
-    let mut standing = joining::standing(&node.security, node.log.id, other, address).await?;
-    // An older release does not report its cluster, but it accepts a join only if it has one.
-    let is_old_release = standing.answered_by == 0 && !standing.known && !standing.removed;
-    if is_old_release && !node.log.consensus.has_data() && joining::could_join(node, address).await
-    {
-        standing.belonging = Some(Belonging { formed: true, ..Belonging::default() });
-    }
-    Ok(standing)
 }
 
 fn lost_disk_error(node: NodeId, address: &str) -> String {

@@ -22,7 +22,6 @@ use baton_proto::peer::seed_client::SeedClient;
 use baton_proto::peer::{GreetReply, GreetRequest, JoinRequest, StandingReply, StandingRequest};
 use baton_transport::security::Security;
 use migration::NodeId;
-use state::{Level, Ownership};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
@@ -82,7 +81,7 @@ async fn may_refuse(node: &Member, address: &str) -> bool {
         Ok(reply) => {
             reply.affiliation.is_none_or(|its| its.cluster == node.log.consensus.cluster())
         }
-        Err(status) => status.code() == Code::Unimplemented,
+        Err(_) => false,
     }
 }
 
@@ -98,11 +97,9 @@ pub(crate) async fn wait_until_added(node: &Member) {
     node.log.consensus.wait_for(None);
 }
 
-/// Returns whether this node's own log has it as a member. Below the fourth level, that takes a vote.
+/// Returns whether this node's own log has it as a member.
 fn is_admitted(log: &Log) -> bool {
-    let level = log.consensus.read(Ownership::level);
-    let members = log.consensus.status().members;
-    members.get(&log.id).is_some_and(|member| member.voter || level >= Level::FOURTH)
+    log.consensus.status().members.contains_key(&log.id)
 }
 
 fn has_registered(log: &Log) -> bool {
@@ -123,8 +120,7 @@ pub(crate) fn may_serve(node: &Member) -> bool {
         // The others refuse a certificate with a name from a node that has registered without one.
         let lacks_name = node.enrolled.is_some() && state.name_of(log.id).is_none();
         // A node gets its first lease once it has caught up.
-        let follows = state.level() >= Level::FOURTH && has_lease;
-        (own.voter || follows) && (has_registered || !lacks_name)
+        (own.voter || has_lease) && (has_registered || !lacks_name)
     })
 }
 
@@ -162,8 +158,7 @@ pub(crate) async fn removal(node: &Member) -> Option<StandingReply> {
 }
 
 fn is_removal_from(cluster: u64, standing: &StandingReply) -> bool {
-    // Release 0.1 does not name its cluster.
-    standing.removed && standing.belonging.as_ref().is_none_or(|its| its.cluster == cluster)
+    standing.removed && standing.belonging.as_ref().is_some_and(|its| its.cluster == cluster)
 }
 
 /// Greets all `addresses` at once.
@@ -206,11 +201,6 @@ pub(crate) async fn standing(
 ) -> Result<StandingReply, Status> {
     let mut peer = dial(security, other.into(), address, CONNECT_TIMEOUT).await?;
     Ok(peer.standing(StandingRequest { node: node.0 }).await?.into_inner())
-}
-
-/// Returns whether the member at `address`, which runs an older release, would let this empty node join its cluster.
-pub(crate) async fn could_join(node: &Member, address: &str) -> bool {
-    send(node, address, request(node), CONNECT_TIMEOUT).await.is_ok()
 }
 
 /// Returns this process's command line with `--join MEMBER` appended.

@@ -161,7 +161,7 @@ pub async fn block_name(
     requester: Requester,
 ) -> Result<(), Status> {
     let op = Op::BlockName(node, blocks);
-    consensus.read(|state| state.check_level(&op)).map_err(|refusal| refused(&refusal))?;
+
     if blocks && consensus.read(|state| state.last_name_of(node).is_none()) {
         return Err(Status::failed_precondition(format!(
             "node {node} has no name, or its name has another number now"

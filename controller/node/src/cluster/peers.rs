@@ -35,7 +35,7 @@ use network::HostRecord;
 use openflow::Dpid;
 use parking_lot::Mutex;
 use seat::{Body, HandOver};
-use state::{Level, Ownership};
+use state::Ownership;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, OnceLock, Weak};
@@ -173,11 +173,10 @@ impl Peers {
         }
     }
 
-    /// Returns the other nodes that are up; none while the cluster is at level 1.
+    /// Returns the other nodes that are up.
     pub(crate) fn recipients(&self) -> Vec<NodeId> {
         self.consensus.read(|state| {
-            let nodes = state.nodes().iter().filter(|_| state.level() >= Level::SECOND);
-            let others = nodes.filter(|(id, node)| **id != self.me && node.is_up());
+            let others = state.nodes().iter().filter(|(id, node)| **id != self.me && node.is_up());
             others.map(|(id, _)| *id).collect()
         })
     }
@@ -185,7 +184,7 @@ impl Peers {
     /// Returns the hosts at this node's switches, for a newly connected node.
     fn own_hosts(&self) -> Vec<Arc<HostRecord>> {
         let own: BTreeSet<Dpid> = self.consensus.read(|state| {
-            let all = state.switches().iter().filter(|_| state.level() >= Level::SECOND);
+            let all = state.switches().iter();
             all.filter(|(_, it)| it.owner == Some(self.me)).map(|(dpid, _)| *dpid).collect()
         });
         self.registry.hosts.directory().records(|dpid| own.contains(&dpid)).collect()
@@ -230,7 +229,6 @@ impl Peers {
         match &envelope.discovery_key {
             Some(key) if self.receive_key(caller, who, key) => {
                 if stream.record(NodeId(key.node), Release::from_wire(envelope.release.as_ref())) {
-                    self.note_new_stream(NodeId(key.node));
                     return Some(NodeId(key.node));
                 }
             }

@@ -1,18 +1,18 @@
 //! Which release each node runs, and when the cluster's level can rise.
 //!
 //! ```text
-//!  node 1 (0.1)     node 2 (0.2)     node 3 (0.2, leads)
-//!     |                 |==== stream for hand-overs: "0.2, level 2" ===>|
-//!     |==== the same stream, without any announcement =================>|   0.1 knows of no levels: the cluster stays at 1
-//!     x (restarts as 0.2)                                               |
-//!     |==== "0.2, level 2" ============================================>|   all members support 2: Op::Raise(2)
+//!  node 1 (0.6)     node 2 (0.7)     node 3 (0.7, leads)
+//!     |                 |==== stream for hand-overs: "0.7, level 7" ===>|
+//!     |==== "0.6, level 6" ============================================>|   the cluster stays at 6
+//!     x (restarts as 0.7)                                               |
+//!     |==== "0.7, level 7" ============================================>|   all members support 7: Op::Raise(7)
 //! ```
 //!
 //! A node announces its release on each new stream. The announcement expires with the stream, since the node may be downgraded.
 //! The leader needs a current announcement from every member, so a member that is down blocks the raise. A member that has
-//! never run has no data to go back to, and blocks it only for a moment: a new cluster must work without a late member.
+//! never run has no data to go back to, and blocks it only for a moment.
 //!
-//! A cluster whose founders all run this release then gets its forwarding mode. Any other cluster stays reactive.
+//! This concerns only the step from the last release. `consensus` raises a new cluster, and one from an earlier release.
 
 use baton_log::Log;
 use baton_metrics::clock::next_round;
@@ -131,9 +131,7 @@ impl Releases {
     }
 
     fn is_mode_due(&self, state: &Ownership) -> bool {
-        self.0.starts_switched.load(Ordering::Relaxed)
-            && state.level() >= Level::THIRD
-            && state.policy().revision == 0
+        self.0.starts_switched.load(Ordering::Relaxed) && state.policy().revision == 0
     }
 
     /// Registers an inbound stream.
@@ -189,7 +187,10 @@ pub(crate) async fn run(log: Log, releases: Releases) {
             None => None,
         });
         let level = log.consensus.read(Ownership::level);
-        let Some(next) = common(supported).filter(|next| *next > level) else { continue };
+        let next = common(supported).unwrap_or_default().max(Level::OLDEST_LIVE);
+        if next <= level {
+            continue;
+        }
         match log.decide(Op::Raise(next)).await.map(|reply| reply.result) {
             Ok(Ok(_)) => {
                 tracing::info!(cluster_level = %next, "all members support it: the cluster's level is raised")
@@ -204,11 +205,9 @@ pub(crate) async fn run(log: Log, releases: Releases) {
     }
 }
 
-/// Puts a new cluster into switched mode once its level allows that, unless it was founded with an older release.
+/// Puts a new cluster into switched mode once its level allows that.
 async fn choose_first_mode(log: &Log, releases: &Releases) {
-    let has_old =
-        releases.0.announced.lock().values().any(|(_, release)| release.supports < Level::THIRD);
-    if has_old || log.consensus.read(|state| state.policy().revision > 0) {
+    if log.consensus.read(|state| state.policy().revision > 0) {
         return releases.start_in(Mode::Reactive);
     }
     if log.consensus.read(|state| releases.is_mode_due(state)) {

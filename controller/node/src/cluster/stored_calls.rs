@@ -1,14 +1,14 @@
 //! A guest's REST calls as the log keeps them: keys of the application [`Decider::APP`], each with a JSON list of texts.
 //!
 //! ```text
-//! call/000000000007   [method, target, content type, body, digest of the answer]    the digest from level 6 on
+//! call/000000000007   [method, target, content type, body, digest of the answer]    
 //! call/000000000009   []                                                            here a call has found no room
 //! ```
 
 use baton_app::limits::{MAX_CLUSTER_STATE, MAX_CLUSTER_VALUE};
 use baton_proto::peer::{GuestCall, GuestResponse, HttpHeader};
 use serde_json::Value;
-use state::{AppWrite, Decider, Level, Ownership};
+use state::{AppWrite, Decider, Ownership};
 use std::ops::Bound::{Excluded, Unbounded};
 use tonic::Status;
 
@@ -63,22 +63,15 @@ pub(super) fn record(
     let kind = kind.map(|header| String::from_utf8_lossy(&header.value)).unwrap_or_default();
     let body = str::from_utf8(&call.body)
         .map_err(|_| Status::invalid_argument("a body that changes something must be UTF-8"))?;
-    let has_digests = state.level() >= Level::SIXTH;
+
     let texts = [&*call.method, &call.target, &kind, body, &digest(answer)].map(Value::from);
-    let mut forms = (4..=4 + usize::from(has_digests))
-        .rev()
-        .map(|count| Value::from(&texts[..count]).to_string());
+    let mut forms = (4..=5).rev().map(|count| Value::from(&texts[..count]).to_string());
     let mut value = forms.find(|value| value.len() <= MAX_CLUSTER_VALUE).ok_or_else(|| {
         Status::invalid_argument(format!(
             "a call that changes something may have {MAX_CLUSTER_VALUE} bytes"
         ))
     })?;
     if used(state) >= 100 {
-        if !has_digests {
-            return Err(Status::resource_exhausted(format!(
-                "the kept calls have {MAX_BYTES} bytes; {CLEAR}"
-            )));
-        }
         let last = state
             .apps()
             .get(Decider::APP)
@@ -146,7 +139,7 @@ mod tests {
     fn a_full_store_refuses_no_call_and_records_one_gap() {
         let mut state = Ownership::default();
         let command = |op| Command { actor: String::new(), at_ms: 0, origin: None, op };
-        state.apply(command(Op::Raise(Level::SIXTH)));
+        state.apply(command(Op::Raise(state::Level::NEWEST)));
         let call =
             GuestCall { method: "PUT".to_owned(), body: vec![b'x'; 16_000], ..Default::default() };
         let mut last = 0;

@@ -13,7 +13,7 @@ pub use consensus::write_lineage;
 use consensus::{Archive, NamedDir, StoreError};
 use migration::NodeId;
 use parking_lot::Mutex;
-use state::{AlarmKind, Level, Lineage, Op, Ownership, Subject};
+use state::{AlarmKind, Lineage, Op, Ownership, Subject};
 use std::collections::BTreeSet;
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
@@ -24,7 +24,7 @@ use tokio::task::JoinSet;
 /// What a node knows of earlier and later clusters, beside its log.
 #[derive(Debug)]
 pub(crate) struct Succession {
-    /// What a restore has left in the data directory. The log takes it only from the fifth level on.
+    /// What a restore has left in the data directory.  A task proposes it to the log.
     restored: Option<Lineage>,
     /// The address of a leader that has met another cluster at a switch.
     pub(crate) caller: Mutex<Option<String>>,
@@ -42,13 +42,10 @@ impl Succession {
         Ok(Self { restored: consensus::read_lineage(dir)?, caller: Mutex::default() })
     }
 
-    /// Returns whether the log could take this node's lineage, and lacks it.
+    /// Returns whether the log lacks this node's lineage.
     pub(crate) fn is_unrecorded(&self, log: &Log) -> bool {
         let cluster = log.consensus.cluster();
-        self.restored.is_some()
-            && log
-                .consensus
-                .read(|state| state.level() >= Level::FIFTH && state.lineage().cluster != cluster)
+        self.restored.is_some() && log.consensus.read(|state| state.lineage().cluster != cluster)
     }
 
     /// Returns the lineage of this node's cluster.

@@ -31,31 +31,16 @@ pub trait Api: Send + Sync {
     /// Serves the admin port until `stop` resolves.
     fn serve_admin(
         &self,
-        listener: TcpListener,
+        listener: net::TcpListener,
         node: Handles,
         stop: oneshot::Receiver<()>,
     ) -> Serving;
 
     /// Serves metrics and health.
-    fn serve_http(&self, listener: TcpListener, node: Handles) -> Serving;
+    fn serve_http(&self, listener: net::TcpListener, node: Handles) -> Serving;
 
     /// Serves metrics and health while the node waits for disk space.
     fn serve_waiting(&self, listener: TcpListener, config: &Config, metrics: Metrics) -> Serving;
-
-    /// Serves an admin port that may be simulated.
-    fn serve_admin_on(
-        &self,
-        port: net::TcpListener,
-        node: Handles,
-        stop: oneshot::Receiver<()>,
-    ) -> Serving {
-        on_real(port, |listener| self.serve_admin(listener, node, stop))
-    }
-
-    /// Serves an HTTP port that may be simulated.
-    fn serve_http_on(&self, port: net::TcpListener, node: Handles) -> Serving {
-        on_real(port, |listener| self.serve_http(listener, node))
-    }
 }
 
 /// Starts a server that cannot be simulated.

@@ -299,9 +299,9 @@ async fn serve(
         .add_routes(baton_transport::memory::streams::limit(routes))
         .serve_with_incoming(others);
     servers.spawn_on(named(&tasks, "the peer server", peer_server), &threads.log);
-    let admin_server = api.serve_admin_on(admin_listener, handles.clone(), stopping);
+    let admin_server = api.serve_admin(admin_listener, handles.clone(), stopping);
     servers.spawn(named(&tasks, "the admin server", admin_server));
-    servers.spawn(named(&tasks, "the HTTP server", api.serve_http_on(http_listener, handles)));
+    servers.spawn(named(&tasks, "the HTTP server", api.serve_http(http_listener, handles)));
     let (topology_sender, topology) = watch::channel(Arc::default());
     tasks.spawn(
         "topology",

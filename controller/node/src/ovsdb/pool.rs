@@ -8,7 +8,7 @@ use baton_sessions::Dependencies;
 use migration::NodeId;
 use openflow::Dpid;
 use ovsdb::{Address, Cluster, Database, Sessions, Settings};
-use state::{Level, Ownership};
+use state::Ownership;
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
@@ -57,8 +57,7 @@ impl Pool {
             let up = nodes.iter().filter(|(_, node)| node.is_up());
             let runs = up.map(|(&id, node)| (id, node.boot));
             let boots = BTreeMap::from_iter(runs.filter(|run| !known.contains_key(run)));
-            let asked = boots.keys().filter(|_| state.level() >= Level::FOURTH);
-            let peers = asked.filter_map(|&id| peer_of(state, id)).collect();
+            let peers = boots.keys().filter_map(|&id| peer_of(state, id)).collect();
             (boots, peers)
         });
         let own = || ready(Ok(OvsdbReply { address: registry.databases.address.get().cloned() }));

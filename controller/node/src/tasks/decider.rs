@@ -4,7 +4,7 @@ use crate::cluster::guest_calls::GuestCalls;
 use baton_log::Log;
 use baton_registry::Registry;
 use migration::NodeId;
-use state::{Decider, Level, NodeState, Ownership};
+use state::{Decider, NodeState, Ownership};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -26,8 +26,7 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, calls: Arc<GuestCalls
         let (named, patience) = log.consensus.read(|state| {
             let serves = state.switches().keys().any(|dpid| state.can_serve(log.id, *dpid));
             serves_since = serves.then(|| serves_since.unwrap_or_else(Instant::now));
-            let patience = (state.level() >= Level::FIFTH).then(|| patience(state, log.id, is_one));
-            ((state.decider(), state.level(), state.wants_one_guest()), patience.flatten())
+            ((state.decider(), state.wants_one_guest()), patience(state, log.id, is_one))
         });
         if known.replace(named) != Some(named) {
             registry.nudge_all();
@@ -39,7 +38,7 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, calls: Arc<GuestCalls
             continue;
         };
         let is_cold = named.0.is_some()
-            && named.2 != Some(false)
+            && named.1 != Some(false)
             && (calls.is_behind()
                 || calls.is_unfaithful()
                 || serves_since.is_some_and(|at| at.elapsed() < WHILE_COLD));
@@ -50,7 +49,7 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, calls: Arc<GuestCalls
             let _ = log
                 .propose(Decider::replace(
                     named.0,
-                    (is_one && named.2 != Some(false)).then_some(log.id),
+                    (is_one && named.1 != Some(false)).then_some(log.id),
                 ))
                 .await;
         }

@@ -16,7 +16,7 @@ use consensus::{StateChange, Status};
 use migration::{AbortReason, MigrationId, NodeId, State, Token};
 use openflow::Dpid;
 use state::detector::{Round, Thread};
-use state::{LeaseTiming, Level, Op, Ownership};
+use state::{LeaseTiming, Op, Ownership};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -139,7 +139,7 @@ async fn declare_dead(
 
 fn nodes_down(leader: &Leader, state: &Ownership, nodes: Vec<(NodeId, u64)>) -> Op {
     let stalling = leader.registry.busy.stalling(state);
-    if stalling.is_empty() || state.level() < Level::THIRD {
+    if stalling.is_empty() {
         Op::NodesDown { nodes }
     } else {
         Op::NodesDownAvoiding { nodes, stalling }
@@ -208,7 +208,7 @@ impl Rounds {
                 due.push(orphan);
             }
         }
-        let mut ops = if due.len() > 1 && state.level() >= Level::FOURTH {
+        let mut ops = if due.len() > 1 {
             due.truncate(MAX_ASSIGNED);
             vec![Op::AssignAll(due)]
         } else {

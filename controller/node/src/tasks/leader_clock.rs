@@ -32,7 +32,7 @@ pub(crate) async fn run(node: Member, registry: Arc<Registry>) {
     }
 }
 
-/// Returns readings of the leader's clock, unless it cannot be reached. An older release gives none.
+/// Returns readings of the leader's clock, unless it cannot be reached.
 async fn read(node: &Member, leader: NodeId, clock: &LeaderClock) -> Option<Vec<Reading>> {
     let address = node.log.consensus.status().members.remove(&leader)?.address;
     let mut peer = dial(&node.security, Some(leader), &address, TIMEOUT).await.ok()?;

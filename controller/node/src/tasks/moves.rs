@@ -4,7 +4,7 @@ use baton_log::Log;
 use baton_metrics::clock::millis;
 use consensus::MAX_COMMAND_BYTES;
 use migration::{MigrationId, MoveRequest};
-use state::{Done, GroupMove, Level, Op, Ownership};
+use state::{Done, GroupMove, Op};
 use std::time::Duration;
 
 /// Time limit of one move, up to its commit.
@@ -12,7 +12,7 @@ pub(super) const MOVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum size of a request without its reason.
 const REQUEST_BYTES: usize = 64;
 
-/// Opens migrations on behalf of `actor`, in as few entries as the cluster's level allows; returns their ids.
+/// Opens migrations on behalf of `actor`, in few entries; returns their ids.
 pub(super) async fn open(
     log: &Log,
     actor: &str,
@@ -37,14 +37,9 @@ pub(super) async fn open(
     let requests: Vec<MoveRequest> = moves.into_iter().filter_map(request).collect();
     let longest = requests.iter().map(|request| request.reason.len()).max().unwrap_or_default()
         + REQUEST_BYTES;
-    let ops: Vec<Op> = if log.consensus.read(Ownership::level) >= Level::SECOND {
-        let per_entry = (MAX_COMMAND_BYTES / 2 / longest).max(1);
-        requests.chunks(per_entry).map(|requests| Op::OpenEach(requests.to_vec())).collect()
-    } else {
-        requests.into_iter().map(Op::Open).collect()
-    };
+    let per_entry = (MAX_COMMAND_BYTES / 2 / longest).max(1);
     let mut opened = Vec::new();
-    for op in ops {
+    for op in requests.chunks(per_entry).map(|requests| Op::OpenEach(requests.to_vec())) {
         match log.decide_for(actor.to_owned(), op).await.map(|reply| reply.result) {
             Ok(Ok(Done::Opened(id))) => opened.push(id),
             Ok(Ok(Done::OpenedEach(ids))) => opened.extend(ids),

@@ -12,7 +12,7 @@ use baton_registry::{Command, Registry};
 use consensus::StateChange;
 use migration::NodeId;
 use openflow::Dpid;
-use state::{Addresses, Done, Op, Refusal, Reply, Sighting};
+use state::{Addresses, Done, Level, Op, Ownership, Refusal, Reply, Sighting};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -105,7 +105,7 @@ impl Registration {
     /// Records that `other` displaced `own`; returns whether this process must exit.
     ///
     /// Two processes with one node id would displace each other for ever, so the younger exits. A single displacement may be a
-    /// delayed message of an earlier incarnation. An older release never exits.
+    /// delayed message of an earlier incarnation.
     fn yields_to(&mut self, own: u64, other: u64) -> bool {
         // Any number of this process's own proposals may arrive after they have timed out.
         if (self.first..own).contains(&other) {
@@ -186,7 +186,8 @@ fn duplicate_error(node: NodeId) -> String {
 
 async fn announce(reporter: &Reporter, dirty: &mut DirtySwitches) {
     let Reporter { member: Member { log, .. }, registry, .. } = reporter;
-    if !log.lease.is_valid() {
+    // The log gives a switch only to a node that has announced its session.
+    if !log.lease.is_valid() || log.consensus.read(Ownership::level) < Level::OLDEST_LIVE {
         return;
     }
     dirty.collect_changes(log, registry);

@@ -4,7 +4,7 @@ use baton_config::Config;
 use baton_log::Log;
 use baton_registry::Registry;
 use seat::apps::chain::Presence;
-use state::{Level, Op, Profile};
+use state::{Op, Profile};
 use std::collections::BTreeMap;
 
 /// Returns the profile of a configuration. Only its applications know whether they are guards.
@@ -55,7 +55,7 @@ pub(super) async fn follow(configured: &Profile, log: &Log, registry: &Registry)
         }
     }
     let (lacks_guard, is_due) = log.consensus.read(|state| {
-        let is_due = state.level() >= Level::SIXTH && !state.knows_profile(log.id, &profile);
+        let is_due = !state.knows_profile(log.id, &profile);
         (state.missing_guard(log.id, &profile.chain).is_some(), is_due)
     });
     registry.set_lacks_guard(lacks_guard);

@@ -13,7 +13,7 @@ use baton_registry::Registry;
 use consensus::{Consensus, Tasks};
 use migration::NodeId;
 use platform::spawn_blocking;
-use state::{AlarmKind, Level, Ownership, Subject};
+use state::{AlarmKind, Ownership, Subject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -96,8 +96,7 @@ fn extend(digest: u64, excerpt: &Ownership) -> u64 {
 
 fn next_in_ring(state: &Ownership, me: NodeId) -> Option<NodeId> {
     let others = state.nodes().iter().filter(|(id, node)| **id != me && node.is_up());
-    let next = others.map(|(&id, _)| id).min_by_key(|&id| (id < me, id));
-    next.filter(|_| state.level() >= Level::FIFTH)
+    others.map(|(&id, _)| id).min_by_key(|&id| (id < me, id))
 }
 
 async fn ask(node: &Member, other: NodeId) -> Option<BTreeMap<u64, u64>> {

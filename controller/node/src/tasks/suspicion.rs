@@ -5,7 +5,7 @@ use baton_log::Log;
 use baton_metrics::Metrics;
 use baton_registry::Registry;
 use migration::NodeId;
-use state::{Level, Op, Ownership, Suspicion};
+use state::{Op, Ownership, Suspicion};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -78,7 +78,7 @@ fn suspicion(
         state.nodes().get(node).is_some_and(|it| it.is_up() && it.boot == *boot)
     };
     let nodes: Vec<_> = refused.iter().filter(is_up).map(|(node, _)| *node).collect();
-    if nodes.is_empty() || state.level() < Level::FOURTH {
+    if nodes.is_empty() {
         return Suspicion::default();
     }
     let followed = state.switches().iter().filter(|(_, switch)| switch.standbys.contains(&me));

@@ -4,7 +4,7 @@ use baton_log::Log;
 use baton_log::alarms::Alarms;
 use baton_metrics::clock::next_round;
 use consensus::{Fixed, Timing};
-use state::{AlarmKind, LeaseTiming, Level, Ownership, Subject};
+use state::{AlarmKind, LeaseTiming, Subject};
 use std::time::Duration;
 
 /// Raises and clears the alarm.
@@ -14,17 +14,15 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
     loop {
         next_round(CHECK_INTERVAL).await;
         let round_trip = consensus.worst_delays().round_trip;
-        let level = consensus.read(Ownership::level);
-        let Some(text) = too_tight(&consensus.timing(), consensus.fixed(), level, round_trip)
-        else {
+
+        let Some(text) = too_tight(&consensus.timing(), consensus.fixed(), round_trip) else {
             alarms.clear(&subject, AlarmKind::TimingTight);
             (checks, reported) = (0, Duration::ZERO);
             continue;
         };
-        checks = LEVEL_CHECKS.min(checks + 1);
-        let least = if consensus.fixed() == Fixed::default() { LEVEL_CHECKS } else { MIN_CHECKS };
+        checks = MIN_CHECKS.min(checks + 1);
         // Each new text is an entry of the log, so jitter must not change it.
-        if checks >= least && round_trip > reported * 5 / 4 {
+        if checks == MIN_CHECKS && round_trip > reported * 5 / 4 {
             alarms.raise(subject.clone(), AlarmKind::TimingTight, text);
             reported = round_trip;
         }
@@ -32,11 +30,9 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
 }
 
 /// Returns what is too tight for `round_trip`, with the values to set.
-fn too_tight(timing: &Timing, fixed: Fixed, level: Level, round_trip: Duration) -> Option<String> {
+fn too_tight(timing: &Timing, fixed: Fixed, round_trip: Duration) -> Option<String> {
     let mut values = Vec::new();
-    let can_follow = level >= Level::THIRD;
-    let leases = LeaseTiming::lease_needed(round_trip) > timing.lease;
-    if leases && (fixed.leases || !can_follow) {
+    if fixed.leases && LeaseTiming::lease_needed(round_trip) > timing.lease {
         let LeaseTiming { lease_ms, detect_ms, .. } = LeaseTiming::for_round_trip(round_trip);
         values.push(format!("lease_ms = {lease_ms}, detect_ms = {detect_ms}"));
     }
@@ -47,13 +43,9 @@ fn too_tight(timing: &Timing, fixed: Fixed, level: Level, round_trip: Duration) 
         let min = needed.election_min.as_millis().max(max / 2 + 2 * timing.heartbeat.as_millis());
         values.push(format!("election_min_ms = {min}, election_max_ms = {max}"));
     }
-    let instead = match can_follow {
-        true => "or remove these keys, so that the timing follows the round trips",
-        false => "or remove these keys and have all members run 0.3 or later",
-    };
     (!values.is_empty()).then(|| {
         format!(
-            "its timing is too tight for round trips of {} ms; set {} in [timing] at every node, {instead}",
+            "its timing is too tight for round trips of {} ms; set {} in [timing] at every node, or remove these keys, so that the timing follows the round trips",
             round_trip.as_millis(),
             values.join(", "),
         )
@@ -63,8 +55,6 @@ fn too_tight(timing: &Timing, fixed: Fixed, level: Level, round_trip: Duration) 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Checks in a row that must find it: a busy machine delays some answers, too.
 const MIN_CHECKS: u32 = 3;
-/// The same if only the level is too low: a new cluster raises it within this time.
-const LEVEL_CHECKS: u32 = 10;
 
 #[cfg(test)]
 mod tests {
@@ -78,22 +68,22 @@ mod tests {
     #[test]
     fn only_timing_that_cannot_follow_is_too_tight() {
         let timing = Timing::default();
-        assert_eq!(too_tight(&timing, ALL, Level::THIRD, Duration::from_millis(50)), None);
-        assert_eq!(too_tight(&timing, Fixed::default(), Level::THIRD, FAR), None);
-        let mixed = too_tight(&timing, Fixed::default(), Level::SECOND, FAR).unwrap();
-        assert!(mixed.contains("lease_ms = 2280") && mixed.contains("0.3 or later"), "{mixed}");
+        assert_eq!(too_tight(&timing, ALL, Duration::from_millis(50)), None);
+        assert_eq!(too_tight(&timing, Fixed::default(), FAR), None);
+        let fixed = too_tight(&timing, ALL, FAR).unwrap();
+        assert!(fixed.contains("lease_ms = 2280"), "{fixed}");
     }
 
     #[test]
     fn the_values_to_set_are_accepted_and_end_the_alarm() {
         for round_trip in (54..2_000).step_by(7).map(Duration::from_millis) {
-            let text = too_tight(&Timing::default(), ALL, Level::THIRD, round_trip).unwrap();
+            let text = too_tight(&Timing::default(), ALL, round_trip).unwrap();
             assert!(text.len() <= state::MAX_ALARM_TEXT, "{text}");
             let values = text.split("; set ").nth(1).unwrap().split(" in [").next().unwrap();
             let file = format!("[node]\nid = 1\ndata_dir = \"d\"\n[timing]\n{values}");
             let (_, config) = Config::parse("node.toml", &file.replace(", ", "\n"), []).unwrap();
             let timing = consensus_config(&config).timing;
-            assert_eq!(too_tight(&timing, ALL, Level::THIRD, round_trip), None, "{text}");
+            assert_eq!(too_tight(&timing, ALL, round_trip), None, "{text}");
         }
     }
 }

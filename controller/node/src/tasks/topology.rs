@@ -4,7 +4,6 @@ use baton_log::feed::Feed;
 use baton_registry::Registry;
 use consensus::Consensus;
 use network::Topology;
-use state::Level;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -30,7 +29,6 @@ pub(crate) async fn run(
                     paths,
                     closed,
                     state.one_way_paths(),
-                    state.level(),
                     state.unattended(),
                     state.policy().revision,
                 ),
@@ -47,12 +45,8 @@ pub(crate) async fn run(
             }
             continue;
         }
-        let (links, paths, closed, one_way, level, unattended, _) = known.insert(graph).clone();
-        // Releases without segments compute another tree, so all nodes use that one until the level rises.
-        let next = match level >= Level::SECOND {
-            true => Topology::avoiding(links, paths, &one_way),
-            false => Topology::new(links),
-        };
+        let (links, paths, closed, one_way, unattended, _) = known.insert(graph).clone();
+        let next = Topology::avoiding(links, paths, &one_way);
         let next = next.with_closed(closed.0, closed.1).with_unattended(unattended);
         let next = policy.steer(next).with_spares(spares).after(&topology.borrow());
         topology.send_replace(Arc::new(next));

@@ -64,7 +64,7 @@ pub(crate) enum Request {
 pub(crate) enum Step {
     Commands(Dpid, Vec<u8>),
     Begin(Request),
-    /// Commands for the log, encoded. Needs level 5.
+    /// Commands for the log, encoded.
     Log(Vec<u8>),
 }
 

@@ -11,7 +11,7 @@ use openflow::{
     Action, BufferId, Dpid, FlowMod, FlowModCommand, GroupMod, GroupModCommand, Message, MeterMod,
     MeterModCommand, PacketIn, PacketOut, PortConfig, PortNo, Version, Xid, ofctl,
 };
-use state::{AppWrite, Declaration, Level, ObjectKind, Op, Timeouts};
+use state::{AppWrite, Declaration, ObjectKind, Op, Timeouts};
 
 /// What the commands of one event come to.
 #[derive(Debug, Default)]
@@ -22,11 +22,9 @@ pub struct Effects {
     pub additions: Additions,
     /// Writes of the cluster's state.
     pub writes: Vec<AppWrite>,
-    /// Declared flows, below level 5. From then on they wait in the agenda, so that no crash loses them.
-    pub declarations: Vec<Op>,
-    /// How many commands for the log wait there.
+    /// How many commands for the log wait in the agenda, so that no crash loses them.
     pub(crate) proposals: usize,
-    level: Level,
+
     pub(crate) ticks_soon: bool,
     /// The status and the body for a request.
     pub response: Option<(u16, String)>,
@@ -46,33 +44,23 @@ pub struct Arrival<'a> {
 const STEP_BYTES: usize = 256 << 10;
 
 impl Effects {
-    /// Returns the effects of an event of `app` at the switch `dpid`, in a cluster below level 5.
+    /// Returns the effects of an event of `app` at the switch `dpid`.
     pub fn of(
         app: &str,
         dpid: Dpid,
         commands: Vec<Command>,
         arrival: Option<Arrival<'_>>,
     ) -> Result<Self, String> {
-        Self::at_level(Level::FOURTH, app, dpid, commands, arrival)
-    }
-
-    /// Returns the same in a cluster of any level.
-    pub fn at_level(
-        level: Level,
-        app: &str,
-        dpid: Dpid,
-        commands: Vec<Command>,
-        arrival: Option<Arrival<'_>>,
-    ) -> Result<Self, String> {
-        let mut effects = Self { level, ..Self::default() };
+        let (mut effects, mut ops) = (Self::default(), Vec::new());
         for command in commands {
             match command {
-                Command::At(at, command) => effects.add(app, (dpid, at), *command, None)?,
-                command => effects.add(app, (dpid, dpid), command, arrival)?,
+                Command::At(at, command) => {
+                    effects.add(app, (dpid, at), *command, None, &mut ops)?
+                }
+                command => effects.add(app, (dpid, dpid), command, arrival, &mut ops)?,
             }
         }
-        if level >= Level::FIFTH && !effects.declarations.is_empty() {
-            let ops = std::mem::take(&mut effects.declarations);
+        if !ops.is_empty() {
             effects.proposals = ops.len();
             effects.additions.steps.insert(
                 0,
@@ -88,19 +76,15 @@ impl Effects {
         way @ (_, at): (Dpid, Dpid),
         command: Command,
         arrival: Option<Arrival<'_>>,
+        ops: &mut Vec<Op>,
     ) -> Result<(), String> {
         let arrival = || arrival.ok_or("this event has no packet to forward");
         match command {
-            Command::Port(_) | Command::Move { .. } | Command::Ask(_, Question::Switches)
-                if self.level < Level::FIFTH =>
-            {
-                return Err(format!("ports, moves and the list of switches need {FIFTH_LEVEL}"));
-            }
             Command::Flow(flow) => {
                 let is_large = flow.cookie & flow.cookie_mask > cookie::MAX_GIVEN;
-                let flow = own_flow(app, *flow, self.level)?;
+                let flow = own_flow(app, *flow)?;
                 if is_large && flow.command != FlowModCommand::Add {
-                    // Release 0.5 has given all large cookies this value.
+                    // The flows that release 0.5 left in a switch have this value for all large cookies.
                     let cookie = cookie::of_app(app) ^ cookie::MAX_GIVEN;
                     self.send(way, Message::FlowMod(FlowMod { cookie, ..flow.clone() }))?;
                 }
@@ -108,7 +92,7 @@ impl Effects {
             }
             Command::Port(port) => self.send(way, Message::PortMod(*port))?,
             Command::Move { .. } if at == CLUSTER => return Err(NO_SWITCH.to_owned()),
-            Command::Move { to } => self.declarations.push(Op::Open(MoveRequest {
+            Command::Move { to } => ops.push(Op::Open(MoveRequest {
                 dpid: at,
                 candidates: vec![NodeId(to)],
                 reason: format!("application {app}"),
@@ -162,9 +146,7 @@ impl Effects {
                 value,
                 expects: Some(expects),
             }),
-            Command::Declare { dpid, name, flow } => {
-                self.declarations.push(declaration(app, dpid, &name, flow)?)
-            }
+            Command::Declare { dpid, name, flow } => ops.push(declaration(app, dpid, &name, flow)?),
             Command::Respond { status: status @ 200..600, json } => {
                 self.response = Some((status, json))
             }
@@ -214,7 +196,6 @@ impl Effects {
 }
 
 const MOVE_DEADLINE_MS: u64 = 2_000;
-const FIFTH_LEVEL: &str = "cluster level 5: finish the upgrade";
 const NO_SWITCH: &str = "the copy for the cluster is no switch; name one, as in copy.at(1).flow(…)";
 
 fn encode(message: &Message, version: Version) -> Result<Vec<u8>, String> {
@@ -224,13 +205,8 @@ fn encode(message: &Message, version: Version) -> Result<Vec<u8>, String> {
 }
 
 /// Returns a flow with a cookie that has the application's name, and the cookie that the application has given.
-fn own_flow(app: &str, flow: FlowMod, level: Level) -> Result<FlowMod, String> {
+fn own_flow(app: &str, flow: FlowMod) -> Result<FlowMod, String> {
     let (own, is_add) = (cookie::of_app(app), flow.command == FlowModCommand::Add);
-    if level < Level::FIFTH {
-        // As in release 0.4, whose owner would replace its table-miss flow, and which ignores the given cookie.
-        let cookie_mask = if is_add { 0 } else { u64::MAX };
-        return Ok(FlowMod { cookie: own, cookie_mask, priority: flow.priority.max(1), ..flow });
-    }
     if is_add {
         return Ok(FlowMod { cookie: own ^ cookies::stored(flow.cookie), cookie_mask: 0, ..flow });
     }
@@ -364,10 +340,7 @@ mod tests {
             Agenda::load("app", dpid, &kept)
         };
         let mut first = Agenda::load("app", dpid, &Default::default());
-        first.add(
-            Effects::at_level(Level::FIFTH, "app", dpid, vec![declare], None).unwrap().additions,
-            1,
-        );
+        first.add(Effects::of("app", dpid, vec![declare], None).unwrap().additions, 1);
         assert_eq!([1, 500].map(|ms| first.outgoing(ms).len()), [1, 0]);
         let mut second = take_over(&mut first);
         let [Outgoing::Proposal(proposal)] = &second.outgoing(600)[..] else {

@@ -34,11 +34,11 @@ pub enum AppNote {
     /// Source to target: my last answer has led to this version.
     Final(Version),
     /// An owner that was no standby, to all nodes: send the state that you have, however old. The answer is a copy, or
-    /// [`Self::Nothing`]. From the fourth level of the cluster on.
+    /// [`Self::Nothing`].
     Search,
-    /// To the owner of a switch: an application wants something of it. From the fourth level of the cluster on.
+    /// To the owner of a switch: an application wants something of it.
     Errand(errand::Errand),
-    /// The answer. From the fourth level of the cluster on.
+    /// The answer.
     Done(errand::Done),
 }
 

@@ -9,7 +9,6 @@ use migration::gate::Mode;
 use migration::{MigrationId, NodeId};
 use openflow::{Dpid, PacketIn, Role};
 use serde::{Deserialize, Serialize};
-use state::Level;
 use std::time::Duration;
 
 /// The packet-ins for the guest, which the driver takes after every call.
@@ -124,23 +123,6 @@ pub struct GuestConfiguration {
     pub writes: Vec<u64>,
     /// A digest of the place of each flow, and of the number of each group and meter.
     pub objects: Vec<u64>,
-}
-
-impl GuestNote {
-    /// Returns the level from which every node can read it.
-    pub fn level(&self) -> Level {
-        match self {
-            Self::Ask { .. } | Self::Confirm { .. } | Self::Configuration(_) | Self::Changed(_) => {
-                Level::THIRD
-            }
-            Self::Received(_)
-            | Self::AskLate { .. }
-            | Self::HasLate { .. }
-            | Self::Carry { .. }
-            | Self::Carried { .. }
-            | Self::Heard(_) => Level::FIFTH,
-        }
-    }
 }
 
 impl Guest {

@@ -236,7 +236,7 @@ impl<A: App> Seat<A> {
     pub fn skip(&mut self, packet_ins: u64) {
         self.pace.count(packet_ins);
         self.cuts.forget_last();
-        self.hand_over.note_shed(self.view.log.level, packet_ins as usize);
+        self.hand_over.note_shed(packet_ins as usize);
     }
 
     /// Lets go of the hosts' directory. The next [`Io::new_directory`] must return one.

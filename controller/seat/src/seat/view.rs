@@ -8,7 +8,7 @@ use network::declared::Target;
 use network::{Context, Directory, Keyring, PortTable, Topology};
 use openflow::channel::SwitchInfo;
 use openflow::{Dpid, GenerationId, Role, Version};
-use state::{Cause, Level, Ownership};
+use state::{Cause, Ownership};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,7 +38,6 @@ pub(super) struct View {
 /// What the log said of one switch, when last looked at.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogView {
-    pub(super) level: Level,
     pub(super) owner: Option<NodeId>,
     /// Whether the owner is up and connected.
     pub(super) is_served: bool,
@@ -174,7 +173,7 @@ impl View {
             probed: (self.stood_by || self.has_continued) && self.log.probed,
             topology: &self.topology,
             // While any node is too old to tell of its hosts, none does.
-            directory: self.directory.as_deref().filter(|_| self.topology.has_segments()),
+            directory: self.directory.as_deref(),
             vlans: &declared.vlans,
             setup: &declared.setup,
             keys: &self.keys,
@@ -213,7 +212,6 @@ impl LogView {
             it.source == me && it.winner.is_none() && it.protocol.table().commits_before_cut()
         });
         Self {
-            level: state.level(),
             owner,
             delivery: state.delivery_of(dpid),
             has_one_node: state.nodes().len() == 1,

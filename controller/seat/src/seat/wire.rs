@@ -48,69 +48,63 @@ pub enum Body {
     },
     /// Target to source: the application's state has come in.
     Taken,
-    /// Source to target: take over.
+    /// No node sends this. It keeps the numbers of the later variants.
     End(Account),
     /// Winner to source: what could you not finish?
     Collect,
     /// Source to target: some of what it could not finish, each an OpenFlow message: packet-ins that it holds
     /// back, in the switch's order, and commands that the switch refused, in the order in which it sent them.
     Kept(Vec<Vec<u8>>),
-    /// Source to target: take over; that was all that I could not finish.
+    /// No node sends this. It keeps the numbers of the later variants.
     Rest(Account),
     /// Source to winner: my session with the switch is a new one, and I have nothing for you.
     Nothing,
-    /// Owner to every node, outside of migrations: these were behind a port of the switch that went down. From the second
-    /// level of the cluster on.
+    /// Owner to every node, outside of migrations: these were behind a port of the switch that went down.
     Unplugged(Vec<Station>),
-    /// Former owner to owner, outside of migrations: late answers of its guest, as a stream of OpenFlow messages. From the
-    /// second level of the cluster on.
+    /// Former owner to owner, outside of migrations: late answers of its guest, as a stream of OpenFlow messages.
     Late(Vec<u8>),
-    /// Between nodes with guests, outside of migrations. From the third level of the cluster on.
+    /// Between nodes with guests, outside of migrations.
     Guest(GuestNote),
-    /// Backup to winner: packet-ins that came before the winner's marker, each an OpenFlow message. From the third level of
-    /// the cluster on.
+    /// Backup to winner: packet-ins that came before the winner's marker, each an OpenFlow message.
     Earlier(Vec<Vec<u8>>),
-    /// Source to target: a piece of what has changed in the application's state since it was sent. From the third level of the
-    /// cluster on.
+    /// Source to target: a piece of what has changed in the application's state since it was sent.
     Changes {
         /// The bytes.
         piece: Vec<u8>,
         /// Whether it is the last one.
         last: bool,
     },
-    /// Standby to owner, outside of migrations: send a checkpoint, so that I get in step. From the third level of the cluster on.
+    /// Standby to owner, outside of migrations: send a checkpoint, so that I get in step.
     WantCheckpoint,
-    /// Between nodes with applications. From the third level of the cluster on.
+    /// Between nodes with applications.
     App(crate::apps::AppNote),
-    /// Between a node that catches up and a standby. From the fourth level of the cluster on.
+    /// Between a node that catches up and a standby.
     Copies(CopiesNote),
-    /// Source to winner: some of its backlog. From the fourth level of the cluster on.
+    /// Source to winner: some of its backlog.
     Backlog {
         /// How many packet-ins of the backlog come before these.
         first: u64,
         /// Each is an OpenFlow message, with its place in the stream if standbys keep copies.
         packets: Vec<(Vec<u8>, Option<Position>)>,
     },
-    /// Source to winner: take over. It replaces `End` and `Rest` from the fourth level of the cluster on.
+    /// Source to winner: take over.
     Ending(Ending),
-    /// Source to winner: I am still answering my backlog. From the fourth level of the cluster on.
+    /// Source to winner: I am still answering my backlog.
     Progress,
-    /// Standby to owner, outside of migrations: the switch has just answered me, and you confirm none of its packet-ins. From the
-    /// fourth level of the cluster on.
+    /// Standby to owner, outside of migrations: the switch has just answered me, and you confirm none of its packet-ins.
     Unconfirmed,
-    /// Between the candidates of a race, if one of them is busy or not in step. From the fifth level of the cluster on.
+    /// Between the candidates of a race, if one of them is busy or not in step.
     Waiting {
         /// How long packet-ins wait at the sender; the greatest value if it has declined.
         wait_ms: u32,
     },
-    /// Source to candidates: I lose packet-ins, so take the switch even if the move is not exact. My backlog has this room. From the
-    /// fifth level of the cluster on.
+    /// Source to candidates: I lose packet-ins, so take the switch even if the move is not exact. My backlog has this room.
     Overloaded(super::Room),
     /// Candidate to such a source: the switch has sent my marker.
     Marked,
-    /// Source to winner: my messages reach you. It holds only padding. Only at the fifth level of the cluster.
+    /// No node sends this. It keeps the numbers of the later variants.
     Heartbeat(Vec<u8>),
-    /// Source to winner: take over once the switch has sent you my last checkpoint. From the sixth level of the cluster on.
+    /// Source to winner: take over once the switch has sent you my last checkpoint.
     Last {
         /// That checkpoint.
         checkpoint: Name,

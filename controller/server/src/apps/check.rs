@@ -33,7 +33,7 @@ pub fn check_reply(event: &[u8], reply: &[u8]) -> Result<(), String> {
             }
         }
     }
-    Effects::at_level(state::Level::NEWEST, "", Dpid(event.dpid), reply.commands, None).map(drop)
+    Effects::of("", Dpid(event.dpid), reply.commands, None).map(drop)
 }
 
 impl Ports for KitPorts {

@@ -135,7 +135,10 @@ impl Operations {
         }
         let others = health.members.iter().copied().filter(|&member| member != self.node.id);
         let is_due = self.node.releases.is_raise_due(state, others);
-        let rises = is_due.then(|| Problem::LevelRises(state.level()));
+        let rises = match state.level() {
+            level if level < state::Level::OLDEST_LIVE => Some(Problem::LevelTooLow(level)),
+            level => is_due.then_some(Problem::LevelRises(level)),
+        };
         let stalled = self.node.monitor.stalled(self.node.id, health.applied);
         [self.node.monitor.outdated(state), stalled, rises].into_iter().flatten().collect()
     }

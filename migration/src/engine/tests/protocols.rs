@@ -233,17 +233,12 @@ fn assert_idempotent(new: &Engine, life: &[Event]) {
     for told in 1..=life.len() {
         let mut engine = after(new.clone(), &life[..told]);
         let before = engine.clone();
-        // Who says again that it is ready reminds the source of what it waits for.
-        for fact in life[..told].iter().filter(|fact| !is_reminder(fact)) {
+        for fact in &life[..told] {
             let actions = handle(&mut engine, fact.clone());
             assert_eq!(actions, [], "{:?}: {fact:?}", new.terms());
             assert_eq!(engine, before);
         }
     }
-}
-
-fn is_reminder(fact: &Event) -> bool {
-    matches!(fact, Event::Peer { message: PeerMessage::Ready { .. } | PeerMessage::Taken, .. })
 }
 
 #[test]
@@ -283,13 +278,6 @@ fn with_pre_copy_a_demotion_is_the_cut_once_the_source_has_chosen_and_forbids_a_
     assert_eq!(chart(&mut source, &[ROLE_STATUS]), [gate(Order::Shadow), DRAIN]);
     let mut source = source_of(Protocol::ErcPrecopy, &[OPEN, ROLE_STATUS]);
     assert_eq!(chart(&mut source, &[ready]), []);
-}
-
-#[test]
-fn with_pre_copy_a_reminder_before_the_cut_gets_the_state_again() {
-    let ready = from(T, PeerMessage::Ready { score: 0 });
-    let mut source = source_of(Protocol::ErcPrecopy, &[OPEN, ready.clone()]);
-    assert_eq!(chart(&mut source, &[ready]), [tell(T, PeerMessage::LocalState)]);
 }
 
 #[test]

@@ -75,11 +75,6 @@ impl Fabric {
         Self { bridged: bridged.clone(), ..Self::of(cables.chain(others)) }
     }
 
-    /// Returns the tree and nothing else.
-    pub(super) fn along_tree(tree: &BTreeMap<End, Arc<[End]>>) -> Self {
-        Self::of(joined(tree))
-    }
-
     fn of(joined: impl Iterator<Item = (End, End)>) -> Self {
         let joined: BTreeSet<(End, End)> = joined.collect();
         let switches: BTreeSet<Dpid> = joined.iter().map(|(from, _)| from.0).collect();
@@ -347,6 +342,5 @@ mod tests {
         assert!((1..6).all(|dpid| !joined.has_short_paths(Dpid(dpid))));
         assert!(joined.has_short_paths(Dpid(6)), "it has nothing to do with it");
         assert_eq!([ports(&joined, 1, 3), ports(&joined, 5, 3)], [[1], [9]]);
-        assert!(!Topology::new(ring).has_short_paths(Dpid(1)), "nor do nodes of the first level");
     }
 }

@@ -13,8 +13,6 @@
 //! link counts in both directions as soon as a discovery frame has crossed it in one: a tree edge is one for both of its ends.
 //!
 //! Frames to known addresses take the shortest paths instead ([`Fabric`]).
-//!
-//! Level-1 nodes ([`Topology::new`]) do only the first step. While the cluster has one, all nodes do: different trees would loop.
 
 mod fabric;
 
@@ -23,9 +21,9 @@ pub(crate) use fabric::{Hop, Routes, mix};
 use crate::Link;
 use fabric::Fabric;
 use openflow::{Dpid, PortNo};
-use siphasher::sip::SipHasher13;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::hash::Hasher;
+
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -38,7 +36,7 @@ pub struct Topology {
     tree: BTreeMap<End, Arc<[End]>>,
     digest: u64,
     losses: Losses,
-    has_segments: bool,
+
     fabric: Fabric,
     /// Switches that forward by themselves and have no controller.
     unattended: BTreeSet<Dpid>,
@@ -80,14 +78,9 @@ struct Wire {
 }
 
 impl Topology {
-    /// Returns the graph of `links` without segments, as level-1 nodes compute it.
+    /// Returns the graph of cables alone.
     pub fn new(links: impl IntoIterator<Item = Link>) -> Self {
-        let links: BTreeSet<Link> = links.into_iter().collect();
-        let digest = level_1_digest(&links);
-        let ends = ends_of(&links, &BTreeSet::new());
-        let tree = cable_forest(&ends);
-        let fabric = Fabric::along_tree(&tree);
-        Self { ends, tree, digest, fabric, ..Self::default() }
+        Self::with_segments(links, [])
     }
 
     /// Returns the graph of `links`, which LLDP frames cross, and of `paths`, which only broadcast probes cross.
@@ -119,7 +112,7 @@ impl Topology {
         let bridged = join_segments(&segments, &ends, &mut tree);
         let fabric = Fabric::new(&ends, &tree, bridged);
         let sure = Components::of_sure(&links, &paths, |_| true);
-        Self { ends, tree, digest, has_segments: true, fabric, sure, ..Self::default() }
+        Self { ends, tree, digest, fabric, sure, ..Self::default() }
     }
 
     /// Returns the same graph, in which these switches go on forwarding without a controller. It follows [`Self::with_closed`].
@@ -267,11 +260,6 @@ impl Topology {
         Self { losses, ..self }
     }
 
-    /// Returns whether the nodes of the cluster support segments: then they send broadcast probes.
-    pub fn has_segments(&self) -> bool {
-        self.has_segments
-    }
-
     /// Returns what was lost since this node started.
     pub fn losses(&self) -> Losses {
         self.losses
@@ -305,7 +293,7 @@ impl Topology {
     /// Returns whether a port accepts frames. A cable outside the tree does: the sender briefly has another topology, or learnt the
     /// address on that cable, and no frame is flooded twice. In a segment, another port handles each frame.
     pub fn carries(&self, dpid: Dpid, port: PortNo) -> bool {
-        self.floods(dpid, port) || (self.has_segments && self.is_cable(dpid, port))
+        self.floods(dpid, port) || self.is_cable(dpid, port)
     }
 
     /// Returns the ports of a switch that links end at, by number.
@@ -374,7 +362,7 @@ impl Topology {
 
     /// Returns whether frames to known addresses take the shortest paths from this switch, and not the tree.
     pub fn has_short_paths(&self, dpid: Dpid) -> bool {
-        self.has_segments && !self.fabric.is_bridged(dpid)
+        !self.fabric.is_bridged(dpid)
     }
 
     /// Returns by which ports frames to known addresses leave a switch, for each other switch.
@@ -567,20 +555,6 @@ impl Components {
         }
         root
     }
-}
-
-/// Returns the digest that level-1 nodes compare with theirs when they take a switch over: SipHash-1-3 without a
-/// key, over the number of links and the numbers of each, in the byte order of their machines.
-fn level_1_digest(links: &BTreeSet<Link>) -> u64 {
-    let mut hasher = SipHasher13::new();
-    hasher.write(&links.len().to_ne_bytes());
-    for link in links {
-        for (dpid, port) in [(link.from, link.from_port), (link.to, link.to_port)] {
-            hasher.write(&dpid.0.to_ne_bytes());
-            hasher.write(&port.0.to_ne_bytes());
-        }
-    }
-    hasher.finish()
 }
 
 /// Returns a digest that is the same in every build: FNV-1a over the numbers of all links.

@@ -21,10 +21,7 @@ const WHICH_ROUTER: u32 = 2;
 
 /// Returns whether a switch needs these flows.
 pub(crate) fn are_needed(switch: Switch<'_>, routing: &Routing) -> bool {
-    switch.at.has_fifth_level
-        && switch.has_paths
-        && !routing.routes.is_empty()
-        && switch.entries.addresses().next().is_some()
+    switch.has_paths && !routing.routes.is_empty() && switch.entries.addresses().next().is_some()
 }
 
 pub(crate) fn compile(switch: Switch<'_>, routing: &Routing, directory: &Directory) -> Section {

@@ -257,9 +257,7 @@ impl Io for Driver<'_> {
             // All nodes get the same stream here.
             (ending.cut, ending.waited_ms) = (Cut::default(), 0);
         }
-        if let Body::End(account) | Body::Rest(account) | Body::Ending(Ending { account, .. }) =
-            &mut body
-        {
+        if let Body::Ending(Ending { account, .. }) = &mut body {
             // It is for reports.
             account.marks.clear();
             account.shadowed = 0;

@@ -56,25 +56,14 @@ impl Log {
     /// Returns a log that holds an open migration from node 0 to the others, and what led up to it: the
     /// roles that the protocol begins with.
     pub(crate) fn new(scenario: &Scenario) -> Self {
-        let &Scenario { protocol, rule, candidates, level, .. } = scenario;
+        let &Scenario { protocol, rule, candidates, .. } = scenario;
         let mut past = Past(Ownership::default());
-        // From the sixth level on, no message is lost without notice.
-        let loses_words =
-            scenario.mishaps.iter().any(|it| matches!(it, super::Fault::WordsLost { .. }));
-        let level = if loses_words { level.min(Level::FIFTH) } else { level };
-        if level > Level::FIRST {
-            past.apply(Op::Raise(level));
-        }
-        if level >= Level::THIRD {
-            // Copies have a model of their own.
-            let changes = vec![Setting::Delivery(Delivery::BestEffort)];
-            past.apply(Op::Set { changes, reason: String::new() });
-        }
-        if level >= Level::FOURTH {
-            // That model also brings candidates in step.
-            let changes = vec![Setting::Standbys(state::StandbyLimit::All)];
-            past.apply(Op::Set { changes, reason: String::new() });
-        }
+        past.apply(Op::Raise(Level::NEWEST));
+        // Copies have a model of their own, which also brings candidates in step.
+        let changes = vec![Setting::Delivery(Delivery::BestEffort)];
+        past.apply(Op::Set { changes, reason: String::new() });
+        let changes = vec![Setting::Standbys(state::StandbyLimit::All)];
+        past.apply(Op::Set { changes, reason: String::new() });
         let exchange = protocol.table().exchange;
         let nodes: Vec<NodeId> = (0..=candidates).map(node_id).collect();
         let first = if exchange.target_was_equal || exchange.target_is_equal { 1 } else { 0 };

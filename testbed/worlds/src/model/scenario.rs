@@ -4,7 +4,6 @@ use super::node::Flaw;
 use migration::engine::Timer;
 use migration::protocol::Table;
 use migration::{Protocol, Rule};
-use state::Level;
 
 /// Which hand-over, and what may go wrong.
 #[derive(Clone, Debug)]
@@ -23,10 +22,6 @@ pub struct Scenario {
     pub faults: u8,
     /// What the parties do instead of the protocol's own table.
     pub draft: Option<&'static Table>,
-    /// The cluster's level.
-    pub level: Level,
-    /// Has no effect: every search holds a winner to its answers, also as it finishes.
-    pub strict: bool,
     /// What is broken on purpose.
     pub flaw: Option<Flaw>,
     /// What becomes of the source's backlog, if it answers each packet-in some time after it has heard it.
@@ -198,8 +193,7 @@ impl Scenario {
             mishaps: Vec::new(),
             faults: 0,
             draft: None,
-            level: Level::NEWEST,
-            strict: false,
+
             flaw: None,
             backlog: None,
         }

@@ -21,7 +21,7 @@ use migration::report::Report;
 use migration::{AbortReason, State};
 use openflow::{GenerationId, Role};
 use seat::Body;
-use state::{Level, Op};
+use state::Op;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
@@ -582,7 +582,7 @@ impl World {
     /// Returns whether the source of a race died before its commit, so that every candidate owes what it has received.
     pub(crate) fn has_backups(&self, scenario: &Scenario) -> bool {
         let has_winner = matches!(self.log.state(), State::Committed | State::Done);
-        let is_race = scenario.candidates > 1 && scenario.level >= Level::THIRD;
+        let is_race = scenario.candidates > 1;
         is_race && !self.nodes[0].alive && has_winner && self.log.skipped_commit()
     }
 

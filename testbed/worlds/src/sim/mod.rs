@@ -70,7 +70,6 @@ pub use workload::{Activity, Workload};
 use migration::Protocol;
 use migration::delivery::Delivery;
 use serde::Serialize;
-use state::Level;
 use std::collections::BTreeMap;
 
 /// What is simulated: all else is drawn from the seed.
@@ -107,8 +106,6 @@ pub struct Scenario {
     pub even_protocols: bool,
     /// What becomes of packet-ins in a crash.
     pub delivery: Delivery,
-    /// The cluster's level.
-    pub level: Level,
     /// A rule that is broken on purpose.
     pub mutant: Option<Mutant>,
     /// Whether the time line is kept as text.
@@ -133,7 +130,7 @@ impl Default for Scenario {
             sparse: false,
             even_protocols: false,
             delivery: Delivery::default(),
-            level: Level::NEWEST,
+
             mutant: None,
             trace: false,
         }
@@ -153,7 +150,6 @@ impl Scenario {
             self.sparse.then(|| " --sparse".to_owned()),
             self.even_protocols.then(|| " --even-protocols".to_owned()),
             self.power_cuts.then(|| " --power-cuts".to_owned()),
-            (self.level != Level::NEWEST).then(|| format!(" --level {}", self.level.0)),
             self.distance.then(|| " --distance".to_owned()),
             self.overload.then(|| " --overload".to_owned()),
             self.held_packets.map(|limit| format!(" --held-packets {limit}")),

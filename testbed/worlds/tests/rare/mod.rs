@@ -2,7 +2,6 @@
 
 use migration::Protocol::{Direct, Erc, ErcCheckpoint, ErcE2sS2e};
 use migration::delivery::Delivery::{AtLeastOnce, BestEffort, ExactlyOnce};
-use state::Level;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use worlds::sim::Workload::{self, Answers, Apps, Guest};
 use worlds::sim::{self, Fault, Scenario, Tally};
@@ -86,7 +85,7 @@ cases! {
     heir_asks_new_session_of_keeper: 200_800_393,
         runs(weighted(Scenario { overload: true, ..usual(Answers) }));
     doubted_answer_is_confirmed: 41_002_686, runs(usual(Guest));
-    fresh_start_is_cut_short: 81_061_507, runs(Scenario { level: Level::FIFTH, ..usual(Guest) });
+    fresh_start_is_cut_short: 81_061_507, runs(usual(Guest));
     fresh_start_spares_used_flows: 81_058_880, runs(usual(Guest));
     guest_follows_unseen_packet_ins: 131_017_521, runs(usual(Guest));
     guest_gets_switch_in_warm_up: 999, runs(usual(Guest));
@@ -131,14 +130,14 @@ cases! {
     winner_has_new_session: 3, runs(Scenario { protocol: Some(Direct), ..everyday(Guest) });
     backup_sends_earlier_packet_ins: 500_082, runs(Scenario {
         delivery: BestEffort,
-        level: Level::THIRD,
+
         protocol: Some(Erc),
         faults: 3,
         ..usual(Answers)
     });
     source_has_passed_the_marker: 168, runs(Scenario {
         delivery: BestEffort,
-        level: Level::THIRD,
+
         protocol: Some(ErcE2sS2e),
         migrations: 30,
         faults: 0,

@@ -27,7 +27,7 @@ use baton_pki::tls::Roster;
 use baton_proto::peer::Applicant;
 use consensus::Founder;
 use migration::NodeId;
-use state::{Level, Naming, Op, Ownership, Refusal, Reply};
+use state::{Naming, Op, Refusal, Reply};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -58,7 +58,6 @@ impl Enrolled {
         names.insert(self.node, self.naming.clone());
         while log.consensus.read(|state| state.name_of(self.node) != Some(&self.naming.name)) {
             if log.lease.is_valid()
-                && log.consensus.read(Ownership::level) >= Level::FOURTH
                 && let Ok(Reply { result: Err(refusal @ Refusal::NameTaken { .. }), .. }) =
                     log.propose(Op::Name(names.clone())).await
             {

@@ -70,7 +70,6 @@ pub(crate) async fn prepare_return(member: &Member) -> Option<String> {
         .consensus
         .read(|state| state.retired().contains_key(&id).then(|| state.is_removed_for_good(id)));
     let is_for_good = match joining::removal(member).await {
-        // Release 0.4 lets every node return.
         Some(standing) => standing.for_good.or(known).unwrap_or(false),
         None => known?,
     };

@@ -122,9 +122,7 @@ impl Search {
                 Ok(EnrolReply { node, cluster }) => {
                     return Ok((self.enrolled(NodeId(node), vec![], members), cluster));
                 }
-                Err(status) if status.code() == Code::Unimplemented => {
-                    Status::unavailable("its release knows no names; upgrade the cluster")
-                }
+
                 Err(status) => status,
             };
             let why = format!("{}: {}", members[0], status.message());
@@ -158,7 +156,7 @@ async fn greet(security: &Security, seed: &str) -> Greeting {
                 None => Greeting::Member { founders },
             }
         }
-        // An older release.
+        // Its release knows no names, but it has a cluster: founding another would be wrong.
         Err(status) if status.code() == Code::Unimplemented => {
             Greeting::Member { founders: vec![] }
         }

@@ -106,7 +106,7 @@ impl Enrolments {
                 Some(node) => Op::Name([(node, naming.clone())].into()),
                 None => Op::Enrol { naming: naming.clone(), above },
             };
-            match consensus.read(|state| state.check_level(&op).and(state.check_enrol(&naming))) {
+            match consensus.read(|state| state.check_enrol(&naming)) {
                 Ok(Some(node)) => break node,
                 Ok(None) => drop(propose(consensus, requester.clone(), op).await?),
                 Err(refusal) => {

@@ -1,6 +1,4 @@
 //! Carries the messages of a [link](migration::link) over one gRPC stream for each direction.
-//!
-//! A release before 0.6 numbers and acknowledges nothing, so a broken stream to or from it loses what was on its way.
 
 use super::{FEW_PEERS, Peers};
 use crate::cluster::hosts::{encode, split};
@@ -13,11 +11,11 @@ use baton_proto::peer::{Ack, Busy, Envelope};
 use baton_registry::Command;
 use baton_sessions::keys::ANNOUNCE_INTERVAL;
 use migration::link::{Arrival, Inbox, Lost, Outbox};
-use migration::{Migration, MigrationId, NodeId};
+use migration::{Migration, NodeId};
 use network::HostRecord;
 use parking_lot::Mutex;
 use seat::HandOver;
-use state::{Level, Ownership};
+use state::Ownership;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc};
@@ -78,7 +76,7 @@ impl Peers {
     /// Gives up the nodes that acknowledge nothing. It must be called once in each `interval`.
     pub(crate) fn tick(&self, interval: Duration) {
         let patience = PATIENCE + 2 * self.consensus.worst_delays().commit();
-        let (links, moves) = (self.links.lock().clone(), self.inbound_moves());
+        let (links, sources) = (self.links.lock().clone(), self.sources());
         for (node, link) in links {
             let ticked = link.outbox.lock().tick(patience.div_duration_f32(interval) as u32);
             if let Err(lost) = ticked {
@@ -86,7 +84,7 @@ impl Peers {
             }
             // A winner may have nothing to say while it waits, and a lost node must see the gap.
             let outbox = link.outbox.lock();
-            if outbox.is_empty() && (outbox.is_lost() || moves.iter().any(|it| it.0 == node)) {
+            if outbox.is_empty() && (outbox.is_lost() || sources.contains(&node)) {
                 drop(outbox);
                 self.push(node, Outgoing::Probe);
             }
@@ -120,12 +118,11 @@ impl Peers {
         }
     }
 
-    /// Returns the source, the number and the switch of each running move that this node may win.
-    fn inbound_moves(&self) -> Vec<(NodeId, MigrationId, openflow::Dpid)> {
+    /// Returns the source of each running move that this node may win.
+    fn sources(&self) -> Vec<NodeId> {
         self.consensus.read(|state| {
-            let running = state.migrations().iter().filter(|(_, it)| !it.state.is_final());
-            let inbound = running.filter(|(_, it)| may_win(it, self.me));
-            inbound.map(|(id, it)| (it.source, *id, it.dpid)).collect()
+            let running = state.migrations().values().filter(|it| !it.state.is_final());
+            running.filter(|it| may_win(it, self.me)).map(|it| it.source).collect()
         })
     }
 
@@ -143,15 +140,6 @@ impl Peers {
             drop(self.registry.post(dpid, Command::PeerLost(node)));
         }
         !moving.is_empty()
-    }
-
-    /// Tells the winners of a node before release 0.6 that messages may have been lost.
-    pub(super) fn note_new_stream(&self, node: NodeId) {
-        if self.releases.of(node).is_some_and(|release| release.supports < Level::SIXTH) {
-            for (_, id, dpid) in self.inbound_moves().into_iter().filter(|it| it.0 == node) {
-                drop(self.registry.post(dpid, Command::Reconnected(id)));
-            }
-        }
     }
 
     fn inbox_of(&self, node: NodeId, process: u64) -> Arc<Mutex<Inbox>> {
@@ -276,7 +264,7 @@ async fn stream_to(
     for part in split(peers.own_hosts()) {
         peers.push(to, Outgoing::Hosts(part.into()));
     }
-    peers.note_new_stream(to);
+
     let read_acks = async {
         while let Some(Ok(ack)) = acks.get_mut().next().await {
             link.outbox.lock().acknowledge(ack.number);
@@ -286,19 +274,14 @@ async fn stream_to(
         }
     };
     tokio::select! {
-        _ = feed(peers, link, sender, process.is_some()) => {}
+        _ = feed(peers, link, sender) => {}
         () = read_acks => {}
         () = link.was_lost.notified() => {}
     }
     Ok(())
 }
 
-async fn feed(
-    peers: &Peers,
-    link: &Link,
-    sender: mpsc::Sender<Envelope>,
-    has_acks: bool,
-) -> Result<(), Failure> {
+async fn feed(peers: &Peers, link: &Link, sender: mpsc::Sender<Envelope>) -> Result<(), Failure> {
     let mut key_due = tokio::time::interval(ANNOUNCE_INTERVAL);
     key_due.reset();
     let key = || Envelope {
@@ -318,9 +301,7 @@ async fn feed(
             }
             next = link.next() => next,
         };
-        if !has_acks {
-            link.outbox.lock().forget_sent();
-        }
+
         let mut envelope = Envelope { number, ..Envelope::default() };
         match message {
             Outgoing::HandOver(message) => envelope.payload = message.encode(),
@@ -328,7 +309,7 @@ async fn feed(
                 envelope.hosts = records.iter().map(|it| encode(it)).collect()
             }
             Outgoing::Busy(busy) => envelope.busy = Some(busy),
-            Outgoing::Probe | Outgoing::Loss if !has_acks => continue,
+
             Outgoing::Probe => {}
             Outgoing::Loss => envelope.follows_loss = true,
         }

@@ -18,7 +18,7 @@ use baton_app::protocol::{Command, Event, Input, Reply};
 use baton_app::{Change, State};
 use migration::Token;
 use openflow::{Message, Xid};
-use state::{EventWrite, Level, Op, Ownership, Receipt, Refusal, Stub};
+use state::{EventWrite, Op, Ownership, Receipt, Refusal, Stub};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -203,7 +203,7 @@ impl Apps {
             if let Some((receipt, MAX_AGE..)) = self.conditions.won.first() {
                 self.use_receipt(cx, receipt.stub.attempt);
             }
-            let is_free = self.conditions.is_calm() && cx.view.log.level >= Level::FOURTH;
+            let is_free = self.conditions.is_calm();
             if let Some(&app) = self.conditions.unaligned.first().filter(|_| is_free) {
                 match self.conditions.refused.take_if(|(event, _)| *event == NO_EVENT) {
                     Some((_, why)) => {
@@ -218,9 +218,7 @@ impl Apps {
 
     /// Tells the log what nodes must know while an application is down, if it says something else.
     pub(super) fn propose_marks(&mut self, cx: &mut Cx<'_, impl Io>) {
-        for (app, desk) in
-            self.desks.iter_mut().enumerate().filter(|_| cx.view.log.level >= Level::FOURTH)
-        {
+        for (app, desk) in self.desks.iter_mut().enumerate() {
             if matches!(self.chain.presence(app), Presence::Up { .. }) {
                 desk.marks[0].guards = desk.options.guards;
             }
@@ -250,7 +248,7 @@ impl Apps {
         {
             return self.again();
         }
-        if self.conditions.granted.is_some() || cx.view.log.level < Level::FOURTH {
+        if self.conditions.granted.is_some() {
             return Turn::Proceed;
         }
         let writes = |(app, reply): &(usize, Reply)| {

@@ -16,7 +16,7 @@ use baton_app::{Options, State, limits};
 use migration::delivery::Delivery;
 use network::PortEntry;
 use openflow::{ErrorCode, Message, ofctl};
-use state::{AppMarks, Level};
+use state::AppMarks;
 use std::time::Duration;
 
 /// What a seat keeps for one application.
@@ -80,8 +80,8 @@ impl Apps {
             let state = self.replica.state(&desk.key).unwrap_or(&empty);
             desk.is_unguarded = true;
             let agenda = desk.agenda.insert(Agenda::load(name, cx.view.dpid, state));
-            // An owner of an older release has handled reports without moving the cursor.
-            match agenda.mark(REPORTS).filter(|_| cx.view.log.level >= Level::FOURTH) {
+
+            match agenda.mark(REPORTS) {
                 Some(cursor) => {
                     if let lost @ 1.. = desk.journal.take_over(cursor) {
                         let why = format!(

@@ -11,7 +11,6 @@ use baton_app::{State, Verdict, limits};
 use network::declared::{self, Kind, Reconciler};
 use network::rules::ParsedList;
 use openflow::{Action, FlowModCommand, Instruction, Message, PacketIn, PortNo, Version, ofctl};
-use state::{Level, Op};
 
 /// The mark of an agenda that holds its [`Priorities`], once the application has written flows.
 pub(super) const PRIORITIES: &str = "priorities";
@@ -91,7 +90,7 @@ impl Apps {
         event: &Event,
         occasion: Occasion<'_>,
     ) -> Result<Effects, String> {
-        let (name, empty, level) = (&self.names[app], State::default(), cx.view.log.level);
+        let (name, empty) = (&self.names[app], State::default());
         let state = self.replica.state(name).unwrap_or(&empty);
         if let Some(error) = reply.error.take() {
             return Err(error);
@@ -104,27 +103,11 @@ impl Apps {
         let (ports, vlans) = (&cx.view.ports, &*occasion.tables.target().vlans);
         let packet = occasion.packet.filter(|_| matches!(event, Event::Packet(_)));
         let arrival = packet.map(|packet| Arrival { packet, ports, vlans, loops: occasion.loops });
-        let effects = Effects::at_level(
-            level,
-            name,
-            cx.view.dpid,
-            std::mem::take(&mut reply.commands),
-            arrival,
-        )?;
+        let effects =
+            Effects::of(name, cx.view.dpid, std::mem::take(&mut reply.commands), arrival)?;
         effects.messages.iter().try_for_each(|message| occasion.check(message, cx.exit.version))?;
-        if !effects.additions.is_empty() && level < Level::FOURTH {
-            return Err(
-                "timers, questions and other switches need cluster level 4: finish the upgrade"
-                    .to_owned(),
-            );
-        }
         effects.additions.check_room(self.replica.state(&self.desks[app].key).unwrap_or(&empty))?;
-        let writes = effects.declarations.len()
-            + effects.proposals
-            + if level < Level::FOURTH { effects.writes.len() } else { 0 };
-        if writes > 0 && level < Level::THIRD {
-            return Err("the cluster's state needs cluster level 3: finish the upgrade".to_owned());
-        }
+        let writes = effects.proposals;
         // A refused event takes no tokens, so it succeeds when it is repeated later.
         if writes > 0 && self.log_writes.clone().look(cx.out.now()) < writes {
             return Err(format!(
@@ -143,27 +126,14 @@ impl Apps {
         unix_ms: u64,
         occasion: Occasion<'_>,
     ) {
-        let Effects {
-            messages,
-            additions,
-            writes,
-            declarations: mut ops,
-            proposals,
-            ticks_soon,
-            ..
-        } = effects;
+        let Effects { messages, additions, proposals, ticks_soon, .. } = effects;
         self.send(cx, app, messages, occasion);
         if let Some(agenda) = self.desks[app].agenda.as_mut().filter(|_| !additions.is_empty()) {
             agenda.add(additions, unix_ms);
             self.save(app);
         }
-        if cx.view.log.level < Level::FOURTH {
-            let reason = || format!("application {}", self.names[app]);
-            ops.extend(writes.into_iter().map(|write| Op::SetApp { write, reason: reason() }));
-        }
-        if ops.len() + proposals > 0 {
-            self.log_writes.take(ops.len() + proposals, cx.out.now());
-            ops.into_iter().for_each(|op| cx.out.propose(op));
+        if proposals > 0 {
+            self.log_writes.take(proposals, cx.out.now());
         }
         self.hurried.extend(ticks_soon.then_some(app));
     }
@@ -182,9 +152,7 @@ impl Apps {
     ) {
         let name = &self.names[app];
         let is_older = || cx.out.read(|log| log.is_older_app(name));
-        if cx.view.log.level >= Level::SIXTH
-            && *self.desks[app].is_older.get_or_insert_with(is_older)
-        {
+        if *self.desks[app].is_older.get_or_insert_with(is_older) {
             crate::apps::cookies::fit_older_flows(name, messages);
         }
         let mut flows = Vec::new();
@@ -206,7 +174,7 @@ impl Apps {
             return;
         }
         let mut priorities = self.priorities(app);
-        let agenda = self.desks[app].agenda.as_mut().filter(|_| cx.view.log.level >= Level::FIFTH);
+        let agenda = self.desks[app].agenda.as_mut();
         let before = agenda.as_ref().and_then(|it| it.mark(PRIORITIES));
 
         if let Some(low) = priorities.place(&mut flows) {
@@ -275,7 +243,7 @@ impl Occasion<'_> {
                 Err("OpenFlow 1.0 cannot change the flows of one application alone; give them timeouts".to_owned())
             }
             Message::FlowMod(flow) if target.setup.cannot_continue(flow) => {
-                Err("continue needs Open vSwitch with OpenFlow 1.3 or later, and cluster level 5".to_owned())
+                Err("continue needs Open vSwitch with OpenFlow 1.3 or later".to_owned())
             }
             Message::GroupMod(group) if target.groups.iter().any(|it| it.spec.group_id == group.group_id) => {
                 Err(format!("group {} is a declared one; take another number", group.group_id.0))

@@ -11,7 +11,6 @@ use baton_app::protocol::Input;
 use migration::delivery::{Delivery, Gap};
 use migration::gate::Mode;
 use migration::{MigrationId, NodeId, Token};
-use state::Level;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -136,10 +135,7 @@ impl Apps {
         let (mode, log) = (cx.gate.mode(), &cx.view.log);
         let mut is_stale = false;
         // An owner that has restarted leaves the switch to a standby that has the state.
-        let may_lead = self.is_admitted
-            || self.replica.version().is_some()
-            || log.is_alone
-            || log.level < Level::THIRD;
+        let may_lead = self.is_admitted || self.replica.version().is_some() || log.is_alone;
         mark!(restarted_owner_lacks_state, mode == Mode::Process && !may_lead && !cx.view.stood_by);
         // The winner of a race may get the state after its cut, and then gives the switch up.
         let is_unreadable = || matches!(self.obstacle(), Some((_, Obstacle::Unreadable { .. })));
@@ -187,12 +183,9 @@ impl Apps {
             }
         }
         let owner = log.owner.filter(|owner| *owner != cx.out.me() && log.is_served);
-        self.is_admitted |= self.replica.is_current()
-            || log.level < Level::THIRD
-            || (owner.is_none() && log.is_alone);
+        self.is_admitted |= self.replica.is_current() || (owner.is_none() && log.is_alone);
         // A candidate is a standby too, until its source names the last version.
-        let stands_by = mode == Mode::Discard
-            || (mode == Mode::Buffer && !self.replica.awaits() && log.level >= Level::FIFTH);
+        let stands_by = mode == Mode::Discard || (mode == Mode::Buffer && !self.replica.awaits());
         if self.replica.is_current() || !stands_by || !has_feed || !log.follows {
             self.asked = None;
         } else if let Some(owner) = owner.filter(|owner| self.asked.replace(*owner) != Some(*owner))
@@ -400,7 +393,7 @@ impl Apps {
         }
         self.owes_entry = false;
         let entry = self.replica.publish(own_token(cx));
-        if std::mem::take(&mut self.peers.has_copied) && cx.view.log.level >= Level::FOURTH {
+        if std::mem::take(&mut self.peers.has_copied) {
             self.peers.pinning = entry.first().map(digest);
         }
         entry
@@ -465,10 +458,7 @@ impl Apps {
                 self.is_admitted = true;
                 self.peers.owner_has_none |= self.asked == Some(from);
             }
-            AppNote::Want(_) if cx.view.log.level >= Level::FOURTH => {
-                _ = self.peers.early.insert(from)
-            }
-            AppNote::Want(_) => {}
+            AppNote::Want(_) => _ = self.peers.early.insert(from),
             AppNote::Changes(piece) => self.follow_entry(cx, piece),
             _ if self.leads => {}
             AppNote::Copy(piece) => self.replica.take_copy(piece),
@@ -505,9 +495,7 @@ fn own_token(cx: &Cx<'_, impl Io>) -> Token {
 }
 
 fn send_note(cx: &mut Cx<'_, impl Io>, to: NodeId, note: AppNote) {
-    if cx.view.log.level >= Level::THIRD {
-        cx.tell(to, MigrationId::default(), Body::App(note));
-    }
+    cx.tell(to, MigrationId::default(), Body::App(note));
 }
 
 /// Why an application keeps a node from serving a switch.

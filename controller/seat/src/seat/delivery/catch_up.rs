@@ -25,7 +25,7 @@ use migration::gate::Mode;
 use migration::{MigrationId, NodeId, Token};
 use openflow::{Frame, Message, Version};
 use serde::{Deserialize, Serialize};
-use state::{Level, Op};
+use state::Op;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a node that lacks copies and a standby tell each other.
@@ -37,11 +37,11 @@ pub enum CopiesNote {
     Piece(Piece),
     /// The answer of a standby that does not know what is answered.
     NotInStep,
-    /// From a take-over: send all that you have before my checkpoint. From the fifth level of the cluster on.
+    /// From a take-over: send all that you have before my checkpoint.
     Gather(Name),
     /// The answer: a piece of the offer for this checkpoint, or that there is none.
     Offer(Name, Option<Piece>),
-    /// From a source, to a candidate that may win before it has seen that the switch carries out bundles. From the sixth level on.
+    /// From a source, to a candidate that may win before it has seen that the switch carries out bundles.
     TakesBundles,
 }
 
@@ -124,7 +124,7 @@ impl Checkpoints {
     /// Tells the candidates that are not in step what they cannot have seen.
     pub(crate) fn brief_candidates(&self, cx: &mut Cx<'_, impl Io>) {
         let log = &cx.view.log;
-        for &node in log.late.iter().filter(|_| self.bundles() && log.level >= Level::SIXTH) {
+        for &node in log.late.iter().filter(|_| self.bundles()) {
             send_note(cx, node, CopiesNote::TakesBundles);
         }
     }

@@ -17,7 +17,6 @@ use migration::delivery::{Delivery, Gap, Name};
 use migration::gate::Order;
 use migration::{MigrationId, NodeId, Token};
 use openflow::{FlowStats, PacketIn};
-use state::Level;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
@@ -84,10 +83,8 @@ impl Checkpoints {
     }
 
     /// Takes in that this node has lost the role in which it answers. Another node may answer before it is master again.
-    pub(crate) fn note_demotion(&mut self, cx: &Cx<'_, impl Io>) {
-        if cx.view.log.level >= Level::FIFTH {
-            (self.is_interrupted, self.recovery) = (self.is_on(), None);
-        }
+    pub(crate) fn note_demotion(&mut self) {
+        (self.is_interrupted, self.recovery) = (self.is_on(), None);
     }
 
     pub(crate) fn is_interrupted(&self) -> bool {
@@ -172,7 +169,7 @@ impl Checkpoints {
     }
 
     fn may_gather(&self, cx: &Cx<'_, impl Io>) -> bool {
-        cx.view.log.level >= Level::FIFTH && self.is_on() && !self.is_first_owner(cx)
+        self.is_on() && !self.is_first_owner(cx)
     }
 
     fn is_first_owner(&self, cx: &Cx<'_, impl Io>) -> bool {

@@ -10,7 +10,7 @@ use migration::gate::Mode;
 use migration::report::What;
 use migration::{AbortReason, Migration, MigrationId, NodeId, State};
 use openflow::{Message, Role};
-use state::{Level, Op};
+use state::Op;
 
 /// Messages about migrations that this node is no party of yet, at most.
 const MAX_EARLY: usize = 32;
@@ -54,9 +54,7 @@ impl HandOvers {
         let (me, terms, gate) = (cx.out.me(), Terms::of(id, migration), cx.gate.mode());
         let may_start = migration.protocol.table().starts == Side::Target;
         // The standbys cover a crash, so the candidates of a race need not be in step.
-        let is_open_to_all = readiness.has_small_state
-            && migration.candidates.len() > 1
-            && cx.view.log.level >= Level::SIXTH;
+        let is_open_to_all = readiness.has_small_state && migration.candidates.len() > 1;
         let is_newer_session = self.began_in == Some(id) || self.began_ms > migration.started_at_ms;
         match migration.state {
             State::Open if migration.source == me => {
@@ -208,8 +206,7 @@ impl HandOvers {
         let terms = Terms { id, source: from, ..terms };
         let log = &cx.view.log;
         // Only the log makes this node follow the switch, and shows whether it may decline.
-        let needs_log = log.level >= Level::SIXTH
-            && (!log.follows || terms.protocol.table().cuts_by_checkpoint());
+        let needs_log = !log.follows || terms.protocol.table().cuts_by_checkpoint();
         match self.id() {
             _ if readiness.is_loading || needs_log && log.last < Some(id) => {
                 self.keep_early(cx, message)
@@ -264,11 +261,8 @@ impl HandOvers {
         let out = &mut *cx.out;
         // A source that cuts when it loses its role can answer nothing afterwards.
         party.finishes_backlog = !party.engine.terms().protocol.table().needs_role_status()
-            && out.read(|state| state.level() < Level::FOURTH || state.source_finishes(party.id()));
-        if out.read(|state| state.level()) >= Level::SIXTH {
-            party.engine.trust_links();
-            party.late.clone_from(&cx.view.log.late);
-        }
+            && out.read(|state| state.source_finishes(party.id()));
+        party.late.clone_from(&cx.view.log.late);
         out.report(SeatEvent::Joined(self.party.insert(party)));
     }
 

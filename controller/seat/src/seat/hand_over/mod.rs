@@ -27,7 +27,7 @@ use migration::report::What;
 use migration::{Migration, MigrationId, NodeId, Token};
 use openflow::{ErrorCode, Message, Role};
 use party::PartyKey;
-use state::{Level, Op};
+use state::Op;
 use std::collections::VecDeque;
 use std::time::Duration;
 
@@ -178,7 +178,7 @@ impl HandOvers {
         let Some(party) = self.party.as_mut().filter(|party| party.has_progressed) else { return };
         party.has_progressed = false;
         restart(cx.out, engine::Timer::Answer);
-        if cx.view.log.level >= Level::FOURTH && party.engine.knows(Fact::Chosen) {
+        if party.engine.knows(Fact::Chosen) {
             cx.tell(party.engine.target_node(), party.id(), Body::Progress);
         }
     }
@@ -238,7 +238,7 @@ impl HandOvers {
         let raced = migration.candidates.len() > 1;
         let lost_a_party = migration.token != migration.reserved;
         // With guests, every node receives every packet-in.
-        let uses = raced && lost_a_party && !cx.exit.has_guest && cx.view.log.level >= Level::THIRD;
+        let uses = raced && lost_a_party && !cx.exit.has_guest;
         if let Some(party) = &mut self.party {
             party.engine.use_backups(uses && migration.winner != Some(migration.source));
         }
@@ -323,27 +323,9 @@ impl HandOvers {
         }
     }
 
-    /// Returns the steps that remind the source of migration `id`.
-    pub(super) fn remind(&mut self, id: MigrationId) -> Vec<engine::Action> {
-        let mut steps = Vec::new();
-        if let Some(party) = self.party.as_mut().filter(|party| party.id() == id) {
-            party.engine.remind(&mut steps);
-        }
-        steps
-    }
-
-    pub(super) fn tick(&self, cx: &mut Cx<'_, impl Io>) {
-        if let Some(party) = self
-            .party()
-            .filter(|it| cx.view.log.level == Level::FIFTH && it.engine.sends_heartbeats())
-        {
-            cx.tell(party.engine.target_node(), party.id(), Body::Heartbeat(Vec::new()));
-        }
-    }
-
     /// Counts packet-ins that nobody will answer, for the result of the move.
-    pub(super) fn note_shed(&mut self, level: Level, count: usize) {
-        self.party.iter_mut().for_each(|party| party.note_shed(level, count));
+    pub(super) fn note_shed(&mut self, count: usize) {
+        self.party.iter_mut().for_each(|party| party.note_shed(count));
     }
 
     fn propose(&mut self, cx: &mut Cx<'_, impl Io>, proposal: Proposal) {

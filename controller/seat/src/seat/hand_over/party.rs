@@ -9,7 +9,6 @@ use migration::engine::{Action, Engine, Event};
 use migration::report::{self, Mark, Message as Kind, Report, What};
 use migration::{MigrationId, NodeId};
 use openflow::{ControllerReason, ControllerStatus, Message, Role, ShortId};
-use state::Level;
 use std::time::Duration;
 
 /// A party of one hand-over.
@@ -221,13 +220,13 @@ impl Party {
         actions
     }
 
-    pub(super) fn note_shed(&mut self, level: Level, count: usize) {
+    pub(super) fn note_shed(&mut self, count: usize) {
         let marks = &mut self.report.marks;
         let count = u32::try_from(count).unwrap_or(u32::MAX);
         match marks.iter_mut().map(|mark| &mut mark.what).find(|what| matches!(what, What::Shed(_)))
         {
             Some(What::Shed(sum)) => *sum = sum.saturating_add(count),
-            _ if level < Level::SIXTH => {}
+
             _ => {
                 let at_us = marks.last().map_or(0, |mark| mark.at_us);
                 self.note(What::Shed(count), None, at_us);

@@ -8,7 +8,6 @@
 use crate::seat::cx::Cx;
 use crate::seat::{Body, Io, Timer};
 use migration::{MigrationId, NodeId, State};
-use state::Level;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -78,9 +77,9 @@ impl Rivals {
         if !self.enter(cx.out, id) || self.delay_behind(0).is_zero() {
             return false;
         }
-        // Older releases never reply.
-        let divisor = if cx.view.log.level < Level::FIFTH { 1 } else { SILENT_DIVISOR };
-        let silent = reply_time(cx, id).clamp(self.delay_behind(0) / divisor, self.delay_behind(0));
+
+        let silent =
+            reply_time(cx, id).clamp(self.delay_behind(0) / SILENT_DIVISOR, self.delay_behind(0));
         let behind = |rival| self.others_ms.get(rival).map_or(silent, |ms| self.delay_behind(*ms));
         let delay = match &rivals_in(cx, id) {
             Some(rivals) => rivals.iter().map(behind).max().unwrap_or_default(),
@@ -113,7 +112,7 @@ impl Rivals {
     }
 
     fn inform(&mut self, cx: &mut Cx<'_, impl Io>, rival: NodeId) {
-        if cx.view.log.level >= Level::FIFTH && self.informed.insert(rival) {
+        if self.informed.insert(rival) {
             cx.tell(rival, self.race, Body::Waiting { wait_ms: self.own_ms });
         }
     }

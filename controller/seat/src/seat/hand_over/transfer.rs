@@ -11,7 +11,6 @@ use migration::report::{Message as Kind, What};
 use migration::{MigrationId, NodeId};
 use network::{App, ImportError};
 use openflow::{Frame, Message, PacketIn, Version, Xid};
-use state::Level;
 use std::time::Duration;
 
 /// Bytes of application state, or of what was kept, in one message between nodes.
@@ -78,7 +77,7 @@ impl HandOvers {
                         party.backlog.push(packet, cx.gate.max_intake());
                     }
                 }
-                // A reminder would have the source send a long backlog once more.
+                // Otherwise a long backlog would use up the wait for the source.
                 if !party.engine.lacks_marker() {
                     extend_wait(cx.out, party);
                 }
@@ -99,7 +98,7 @@ impl HandOvers {
                 let Ending { account, is_rest, cut, waited_ms, backlog: _ } = ending;
                 if party.backlog.shed() > 0 && !party.engine.has_all() {
                     cx.out.report(SeatEvent::Shed(party.backlog.shed()));
-                    party.note_shed(cx.view.log.level, party.backlog.shed());
+                    party.note_shed(party.backlog.shed());
                 }
                 let backlog = std::mem::take(&mut party.backlog)
                     .into_packets(cx.out.now(), Duration::from_millis(waited_ms));
@@ -113,14 +112,7 @@ impl HandOvers {
                 };
                 return Some((message, Some(party.take_over(account, backlog))));
             }
-            Body::End(account) => {
-                party.take_over(account, vec![]);
-                Some(PeerMessage::End)
-            }
-            Body::Rest(account) => {
-                return Some((PeerMessage::Rest, Some(party.take_over(account, vec![]))));
-            }
-            // A heartbeat says nothing, and the seat routes all else to other parts.
+            // The seat routes all else to other parts.
             _ => None,
         };
         Some((message?, None))
@@ -166,13 +158,9 @@ impl HandOvers {
             PeerMessage::Collect => Body::Collect,
             PeerMessage::Rest => {
                 peer.send_state(party, app);
-                let (gate, is_old) = (peer.cx.gate, peer.cx.view.log.level < Level::FOURTH);
-                let backlog =
-                    gate.backlog().iter().take_while(|_| is_old).filter_map(Run::into_packet);
-                let is_backlog = peer.holds_backlog(party);
-                let held = backlog
-                    .chain(gate.since_cut().take_while(|_| !is_backlog).cloned())
-                    .map(Message::PacketIn);
+                let (gate, is_backlog) = (peer.cx.gate, peer.holds_backlog(party));
+                let held =
+                    gate.since_cut().take_while(|_| !is_backlog).cloned().map(Message::PacketIn);
                 peer.send_frames(party.refused.iter().cloned().chain(held), Body::Kept);
                 peer.send_backlog(party, cut, true)
             }
@@ -267,10 +255,7 @@ impl<O: Io> Peer<'_, '_, O> {
 
     /// Returns whether what a deposed source holds back belongs to its backlog. The winner's checkpoints need the positions.
     fn holds_backlog(&self, party: &Party) -> bool {
-        let view = self.cx.view;
-        party.engine.side() == Side::Source
-            && view.log.level >= Level::FIFTH
-            && view.status.delivery == Delivery::AtLeastOnce
+        party.engine.side() == Side::Source && self.cx.view.status.delivery == Delivery::AtLeastOnce
     }
 
     /// Sends what the target lacks of the state, and the answers that the switch has refused because another controller had taken it.
@@ -290,10 +275,6 @@ impl<O: Io> Peer<'_, '_, O> {
 
     /// Sends the source's backlog; returns its last word.
     fn send_backlog(&mut self, party: &Party, cut: Cut, is_rest: bool) -> Body {
-        if self.cx.view.log.level < Level::FOURTH {
-            let account = self.account(party);
-            return if is_rest { Body::Rest(account) } else { Body::End(account) };
-        }
         let (gate, with_held) = (self.cx.gate, is_rest && self.holds_backlog(party));
         mark!(deposed_source_hands_over_positions, with_held && gate.held() > 0);
         let packets = gate.backlog().iter().chain(gate.kept().take_while(|_| with_held).cloned());

@@ -11,7 +11,6 @@ use migration::engine::{self, Proposal, Side};
 use migration::gate::Mode;
 use network::App;
 use openflow::PacketIn;
-use state::Level;
 use std::time::Duration;
 
 impl<A: App> Seat<A> {
@@ -55,7 +54,7 @@ impl<A: App> Seat<A> {
             && migration.source == out.me()
             && self.gate.is_open()
             && !self.gate.backlog().is_empty()
-            && out.read(|state| state.level() >= Level::FOURTH && !state.source_finishes(*id))
+            && out.read(|state| !state.source_finishes(*id))
             && self.guest.pause_for(*id, out.now())
     }
 

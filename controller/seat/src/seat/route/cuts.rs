@@ -8,7 +8,6 @@ use migration::protocol::{Fact, Table};
 use migration::{MigrationId, NodeId};
 use network::App;
 use openflow::{Message, PacketIn, Role};
-use state::Level;
 use std::time::Duration;
 
 /// How long a target waits for a packet-in that its source already has.
@@ -32,10 +31,7 @@ impl<A: App> Seat<A> {
         let status = &self.view.status;
         let is_deaf =
             status.is_open_vswitch && status.role == Role::Slave && !self.delivery.is_on();
-        let expects = is_deaf
-            && self.cuts_by_role()
-            && self.hand_over.is(Side::Source)
-            && self.view.log.level >= Level::THIRD;
+        let expects = is_deaf && self.cuts_by_role() && self.hand_over.is(Side::Source);
         self.cuts.successor = self.hand_over.id().filter(|_| expects).map(|id| (id, winner));
     }
 

@@ -9,7 +9,6 @@ use migration::gate::{Mode, Order};
 use migration::{Migration, NodeId, State};
 use network::App;
 use openflow::{FlowStats, Message, Role};
-use state::Level;
 use std::time::Duration;
 
 impl<A: App> Seat<A> {
@@ -32,13 +31,13 @@ impl<A: App> Seat<A> {
         self.view.log.follows
     }
 
-    /// Returns the copies that the owner has not confirmed, if that is another node than `me`, and can be told so.
+    /// Returns the copies that the owner has not confirmed, if that is another node than `me`.
     /// The log calls the winner of a move the owner, but its source answers until the hand-over ends.
     pub fn unconfirmed(&self, me: NodeId) -> Option<Unconfirmed> {
         let log = &self.view.log;
         let source = log.running.as_ref().map(|(_, migration)| migration.source);
         let mut owners = log.owner.into_iter().chain(source.filter(|_| !self.gate.is_open()));
-        let owner = owners.find(|owner| *owner != me && log.level >= Level::FOURTH)?;
+        let owner = owners.find(|owner| *owner != me)?;
         self.delivery.unconfirmed(owner, log.switches)
     }
 
@@ -59,7 +58,7 @@ impl<A: App> Seat<A> {
 
     /// Takes in that the guest has connected anew. An owner that has kept the switch replays what the guest held.
     pub fn guest_has_restarted(&mut self, out: &mut impl Io) {
-        let replays = self.view.log.level >= Level::FIFTH && self.delivery.lose_guest();
+        let replays = self.delivery.lose_guest();
         if replays && self.gate.is_open() && !self.hand_over.is(Side::Source) {
             self.order(out, Order::Shadow);
             self.order(out, Order::Release);
@@ -75,13 +74,13 @@ impl<A: App> Seat<A> {
             inviter.is_some() && self.view.log.running.is_none()
         );
         let source = inviter.or(self.view.log.running.as_ref().map(|(_, it)| it.source));
-        let source = source.filter(|_| self.recovers())?;
+        let source = source.filter(|_| self.delivery.is_on())?;
         Some(if source == out.me() { Writer::Ours } else { Writer::Theirs(source) })
     }
 
     /// Reports that a guest's late answer may be lost.
     pub fn report_late_answer(&self, out: &mut impl Io) {
-        if self.recovers() {
+        if self.delivery.is_on() {
             out.report(SeatEvent::Gap(Gap::LateAnswer));
         }
     }
@@ -92,11 +91,6 @@ impl<A: App> Seat<A> {
             mark!(refused_answers_of_guest_are_abandoned);
             self.report_late_answer(out);
         }
-    }
-
-    /// Returns whether nodes keep copies, and all of them know how to recover from more than a crash.
-    fn recovers(&self) -> bool {
-        self.delivery.is_on() && self.view.log.level >= Level::FIFTH
     }
 
     pub(super) fn follow_delivery(&mut self, out: &mut impl Io) {
@@ -171,7 +165,7 @@ impl<A: App> Seat<A> {
                 winner_loses_role_before_it_answers,
                 self.gate.mode() == Mode::Buffer && !self.gate.is_suspended()
             );
-            self.delivery.note_demotion(&*cx!(self, out));
+            self.delivery.note_demotion();
         }
         if self.delivery.awaits_role() && self.gate.is_open() {
             self.order(out, Order::Shadow);
@@ -201,11 +195,11 @@ impl<A: App> Seat<A> {
     pub(super) fn pause_for_claim(&mut self, out: &mut impl Io) {
         if self.gate.is_open()
             && self.view.status.role == Role::Master
-            && self.recovers()
+            && self.delivery.is_on()
             && !self.hand_over.is(Side::Source)
         {
             self.order(out, Order::Shadow);
-            self.delivery.note_demotion(&*cx!(self, out));
+            self.delivery.note_demotion();
             self.gate.suspend(Order::Release);
             out.set_timer(Timer::Release, Duration::ZERO);
         }
@@ -214,7 +208,8 @@ impl<A: App> Seat<A> {
     /// Keeps commands that the switch has refused a slave. They are sent again unless a replay takes their place.
     pub(super) fn keep_refused(&mut self, commands: impl IntoIterator<Item = Message>) {
         // Those of a candidate are from its last time as the owner, and a replay has taken their place.
-        let are_old = self.hand_over.is_waiting_target() && self.recovers() && !self.exit.has_guest;
+        let are_old =
+            self.hand_over.is_waiting_target() && self.delivery.is_on() && !self.exit.has_guest;
         if self.party().is_some() && !are_old {
             self.hand_over.keep_refused(commands);
         } else if self.delivery.is_interrupted() {

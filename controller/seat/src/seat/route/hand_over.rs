@@ -78,13 +78,6 @@ impl<A: App> Seat<A> {
         self.drive(out, Event::PeerLost(node));
     }
 
-    /// Takes in that a stream to or from the source of migration `id` has broken, and works again. It matters below the sixth level.
-    pub fn handle_reconnection(&mut self, out: &mut impl Io, id: MigrationId) {
-        for step in self.hand_over.remind(id) {
-            self.take_step(out, step);
-        }
-    }
-
     /// Returns what this node's applications and its guest mean for a move.
     pub(super) fn readiness(&self, out: &impl Io) -> Readiness {
         let apps = self.apps.as_deref();
@@ -282,7 +275,7 @@ impl<A: App> Seat<A> {
         if message == PeerMessage::Rest {
             self.expect_stragglers(to);
         }
-        let cut = self.cut_to_compare();
+        let cut = self.cut().unwrap_or_default();
         self.hand_over.tell(cx!(self, out), to, message, &self.app, earlier, cut);
     }
 }

@@ -243,7 +243,7 @@ impl<A: App> Seat<A> {
         }
         if let lost @ 1.. = self.gate.lost_by(order) {
             out.report(SeatEvent::Shed(lost));
-            self.hand_over.note_shed(self.view.log.level, lost);
+            self.hand_over.note_shed(lost);
         }
         let (held, released) = (self.gate.held(), self.gate.order(order));
         self.view.show(out, |status| (status.gate, status.waits_for) = (self.gate.mode(), None));

@@ -15,14 +15,13 @@
 
 use crate::seat::cx::cx;
 use crate::seat::requests::Request;
-use crate::seat::{Body, Cut, Io, Marker, Room, Seat, SeatEvent};
+use crate::seat::{Body, Io, Marker, Room, Seat, SeatEvent};
 use migration::delivery::Gap;
 use migration::engine::{self, Side};
 use migration::protocol::Fact;
 use migration::{MigrationId, NodeId};
 use network::App;
 use openflow::Message;
-use state::Level;
 
 impl<A: App> Seat<A> {
     /// Takes in whether the switch has for a while sent more than this node reads, and so may drop packet-ins for it.
@@ -53,7 +52,7 @@ impl<A: App> Seat<A> {
         if let shed @ 1.. = self.gate.backlog_mut().shed(begun) {
             self.apps.iter_mut().for_each(|apps| apps.skip(shed));
             out.report(SeatEvent::Shed(shed));
-            self.hand_over.note_shed(self.view.log.level, shed);
+            self.hand_over.note_shed(shed);
             self.announce_overload(out);
         }
         if let Some((marker, rest)) = self.gate.backlog_mut().split_at_marker(begun) {
@@ -70,7 +69,7 @@ impl<A: App> Seat<A> {
         let is_overloaded = self.gate.backlog().sheds() || self.relief.is_behind;
         let Some(party) = party.filter(|_| is_overloaded) else { return };
         let room = self.gate.backlog().room();
-        if self.relief.begin(party.id(), room) && self.view.log.level >= Level::FIFTH {
+        if self.relief.begin(party.id(), room) {
             for candidate in party.engine().candidates() {
                 cx!(self, out).tell(candidate, party.id(), Body::Overloaded(room));
             }
@@ -136,12 +135,6 @@ impl<A: App> Seat<A> {
     /// Returns whether this node takes part in the move of an overloaded source.
     pub(super) fn relieves(&self) -> bool {
         self.relief.room(self.hand_over.id()).is_some()
-    }
-
-    /// Returns the cut that a source has the winner compare. One of an older release would give an overloaded switch back.
-    pub(super) fn cut_to_compare(&self) -> Cut {
-        let is_useful = !self.relieves() || self.view.log.level >= Level::FIFTH;
-        self.cut().filter(|_| is_useful).unwrap_or_default()
     }
 
     /// Takes in that this node has cut at another place than its source; returns what that means to the engine.

@@ -11,7 +11,6 @@ use openflow::{
     Desc, ErrorCode, ErrorMessage, Frame, GenerationId, Message, MultipartReplyBody, Role,
     RoleRequest, Xid,
 };
-use state::Level;
 
 impl<A: App> Seat<A> {
     /// Takes in one message from the switch. [`Self::flush`] must follow each run of them.
@@ -231,8 +230,7 @@ impl<A: App> Seat<A> {
             return out.report(SeatEvent::Refused(Refused::Other, code));
         };
         if Checkpoint::sent_by(&command).is_some() {
-            let is_passed_on = is_deposed && self.view.log.level >= Level::FIFTH;
-            self.keep_refused(is_passed_on.then_some(command));
+            self.keep_refused(is_deposed.then_some(command));
             return out.report(SeatEvent::Refused(Refused::Other, code));
         }
         if let Some(apps) = &mut self.apps {
@@ -249,10 +247,10 @@ impl<A: App> Seat<A> {
 
     fn handle_refused_bundle(&mut self, out: &mut impl Io, commands: Vec<Xid>, is_deposed: bool) {
         let commands = commands.into_iter().filter_map(|xid| out.take_back(xid));
-        let keeps_checkpoints = is_deposed && self.view.log.level >= Level::FIFTH;
+
         let commands: Vec<Message> = commands
             .map(bundle::unwrap)
-            .filter(|it| keeps_checkpoints || Checkpoint::sent_by(it).is_none())
+            .filter(|it| is_deposed || Checkpoint::sent_by(it).is_none())
             .collect();
         if is_deposed || (self.party().is_some() && !self.gate.is_open()) {
             self.keep_refused(commands);

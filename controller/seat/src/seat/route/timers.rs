@@ -83,7 +83,7 @@ impl<A: App> Seat<A> {
             self.suspend(out);
         }
         self.tick_backlog(out);
-        self.hand_over.tick(cx!(self, out));
+
         let waits_for = self.blocked_by(out);
         self.view.show(out, |status| status.waits_for = waits_for);
         if let Some(apps) = &mut self.apps {

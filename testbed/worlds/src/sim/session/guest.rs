@@ -16,7 +16,6 @@ use network::declared::Target;
 use openflow::framing::Frames;
 use openflow::{Frame, Message, Xid};
 use seat::{Body, GuestNote, GuestPacket, HandOver, Io, Seat, Writer};
-use state::Level;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -244,13 +243,9 @@ impl GuestDriver<'_, '_, '_> {
         }
     }
 
-    /// Sends a message if the cluster has reached the `level` at which every node can read it.
-    fn tell(&mut self, to: NodeId, level: Level, body: Body) {
-        if self.driver.io.log.level() >= level {
-            let (dpid, migration, from) =
-                (self.seat.dpid(), MigrationId::default(), self.driver.me());
-            self.driver.tell(to, HandOver { dpid, migration, from, body });
-        }
+    fn tell(&mut self, to: NodeId, body: Body) {
+        let (dpid, migration, from) = (self.seat.dpid(), MigrationId::default(), self.driver.me());
+        self.driver.tell(to, HandOver { dpid, migration, from, body });
     }
 
     fn encode(&self, message: &Message) -> Vec<u8> {
@@ -312,7 +307,7 @@ impl Host for GuestDriver<'_, '_, '_> {
     }
 
     fn send_to_owner(&mut self, owner: NodeId, message: &Message) {
-        self.tell(owner, Level::SECOND, Body::Late(self.encode(message)));
+        self.tell(owner, Body::Late(self.encode(message)));
     }
 
     fn serves(&self, node: NodeId) -> bool {
@@ -320,7 +315,7 @@ impl Host for GuestDriver<'_, '_, '_> {
     }
 
     fn send_note(&mut self, to: NodeId, note: GuestNote) {
-        self.tell(to, note.level(), Body::Guest(note));
+        self.tell(to, Body::Guest(note));
     }
 
     fn send_to_standbys(&mut self, message: &Message) {
@@ -352,10 +347,6 @@ impl Host for GuestDriver<'_, '_, '_> {
 
     fn guest_has_restarted(&mut self) {
         self.seat.guest_has_restarted(self.driver);
-    }
-
-    fn has_notes(&self) -> bool {
-        self.driver.io.log.level() >= Level::THIRD
     }
 
     fn source_of_move(&self) -> Option<Writer> {

@@ -3,7 +3,7 @@
 use network::declared::{Setup, Target, UserFlows};
 use network::pipeline::flat;
 use openflow::Version;
-use state::{Level, Ownership};
+use state::Ownership;
 use std::sync::Arc;
 
 /// The target that a session has built last.
@@ -40,9 +40,7 @@ impl Builder {
                 is_open_vswitch,
                 has_pipeline: flat::Switch::has_pipeline(is_open_vswitch, version, has_guest),
                 has_standard_copy: version >= Version::V1_5,
-                checks_addresses: log.level() >= Level::THIRD,
-                has_fifth_level: log.level() >= Level::FIFTH,
-                has_sixth_level: log.level() >= Level::SIXTH,
+
                 flows,
                 ..Setup::default()
             }),

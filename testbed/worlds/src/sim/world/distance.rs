@@ -9,7 +9,7 @@ use crate::sim::event_queue::Micros;
 use crate::sim::log::Proposer;
 use crate::sim::node::LEASE;
 use migration::NodeId;
-use state::{LeaseTuner, Level, Op};
+use state::{LeaseTuner, Op};
 use std::time::Duration;
 
 /// A rule of the timing, broken on purpose.
@@ -38,7 +38,7 @@ impl World {
 
     /// Lets the leader propose another timing.
     pub(super) fn tune(&mut self, leader: NodeId) {
-        if !self.scenario.distance || self.node(leader).view.level() < Level::THIRD {
+        if !self.scenario.distance {
             return;
         }
         let round_trip = Duration::from_micros(self.round_trip());

@@ -5,7 +5,6 @@ use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Boundary, Fault, Plan, Victim};
 use crate::sim::switch::{BarrierFault, Switch};
 use migration::NodeId;
-use state::Level;
 use std::time::Duration;
 use vswitch::ConnectionId;
 use vswitch::oracle::{self, Harm, Span};
@@ -236,10 +235,9 @@ impl World {
         }
     }
 
-    /// With links, most breaks only delay messages, and permit nothing. The longest ones stand for those in which a sender gives up.
+    /// Most breaks only delay messages, and permit nothing. The longest ones stand for those in which a sender gives up.
     fn lose_streams(&mut self, one: NodeId, other: NodeId, until: Micros) {
-        let has_links = self.scenario.level >= Level::SIXTH;
-        let is_lost = !has_links || until - self.now() > 400_000;
+        let is_lost = until - self.now() > 400_000;
         for (node, peer) in [(one, other), (other, one)] {
             if let Some(stream) = self.streams.get_mut(&(node, peer)) {
                 stream.broken_until = stream.broken_until.max(until);
@@ -247,8 +245,7 @@ impl World {
             }
             if is_lost {
                 self.book_fault(Harm::Silences(node.0), until);
-            }
-            if is_lost && has_links {
+
                 self.queue.at(until, Event::PeerLost { node, peer });
             }
         }

@@ -270,11 +270,9 @@ impl World {
 
     fn begin(&mut self) {
         self.elect();
-        if self.scenario.level > Level::FIRST {
-            let (op, actor) = (Op::Raise(self.scenario.level), String::new());
-            self.append(Command { actor, at_ms: 0, origin: None, op });
-        }
-        if self.scenario.level >= Level::THIRD && self.scenario.delivery != Delivery::default() {
+        let (op, actor) = (Op::Raise(Level::NEWEST), String::new());
+        self.append(Command { actor, at_ms: 0, origin: None, op });
+        if self.scenario.delivery != Delivery::default() {
             let changes = vec![Setting::Delivery(self.scenario.delivery)];
             let (op, actor) = (Op::Set { changes, reason: String::new() }, String::new());
             self.append(Command { actor, at_ms: 0, origin: None, op });

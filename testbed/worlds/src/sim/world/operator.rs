@@ -7,7 +7,7 @@ use crate::sim::log::Proposer;
 use crate::sim::workload::Activity;
 use migration::protocol::Probe;
 use migration::{AbortReason, MigrationId, MoveRequest, NodeId, Protocol, Rule, State};
-use state::{Level, Op};
+use state::Op;
 
 /// What is left to ask for, and how far the last request is.
 #[derive(Debug)]
@@ -105,8 +105,9 @@ impl World {
         };
         let last = self.log.truth.migrations().last_key_value().map(|(&id, _)| id);
         self.operators[switch].progress = Progress::Asked { at: now, last };
-        let may_finish = self.scenario.overload && self.scenario.level >= Level::FOURTH;
-        let open = if may_finish && self.rng.one_in(6) { Op::OpenFinishing } else { Op::Open };
+
+        let open =
+            if self.scenario.overload && self.rng.one_in(6) { Op::OpenFinishing } else { Op::Open };
         self.propose(asked, open(request), Proposer::Operator);
         self.queue.after(7_000_000, Event::Operator(switch));
     }
@@ -211,8 +212,7 @@ impl World {
             true => FAULTLESS_LIMIT,
             false => deadline + MARGIN + (self.log.outage - outage) * 2,
         };
-        let moves_backlog =
-            self.scenario.level >= Level::FOURTH && !self.log.truth.source_finishes(id);
+        let moves_backlog = !self.log.truth.source_finishes(id);
         if now - since > limit + if moves_backlog { 0 } else { self.overload() } {
             self.violate(format!(
                 "P5: migration {id} is not over after {} ms",

@@ -7,7 +7,6 @@ use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Fault, Plan};
 use crate::sim::node::{COLD_GRACE, COLD_START, GRACE, Node, PRESENCE_EVERY};
 use migration::NodeId;
-use state::Level;
 use vswitch::oracle::{Harm, Packet, Span};
 
 /// The longest wait when nothing fails: an early marker's timeout at most.
@@ -16,21 +15,14 @@ const FAULTLESS: Micros = 1_500_000;
 const PROPOSAL: Micros = 1_000_000;
 /// A source waits so long for a candidate, and a node for its next look at its role.
 const LOOK: Micros = 2_000_000;
-/// A winner below the sixth level reminds its source after this time.
-const REMINDER: Micros = 5_000_000;
 
 impl World {
     /// Records the pause that a fault may cause, under the timing in force.
     pub(super) fn book_pause(&mut self, Plan { fault, lasts, .. }: Plan) {
         let detection = self.nodes.iter().map(Node::detection).max().unwrap_or_default();
         let pause = match fault {
-            // The streams of the new process begin late, and lose what is sent before.
-            Fault::Kill | Fault::PowerCut if self.scenario.level < Level::SIXTH => {
-                detection + PROPOSAL + REMINDER
-            }
             Fault::Kill | Fault::PowerCut | Fault::Pause | Fault::CutOff => detection + PROPOSAL,
             Fault::ChannelLost => GRACE + PRESENCE_EVERY + PROPOSAL,
-            Fault::PeerStreamLost if self.scenario.level < Level::SIXTH => lasts + REMINDER,
             Fault::PeerStreamLost => lasts,
             Fault::SwitchRestart => MAX_BACKOFF,
             Fault::SwitchAway => lasts + MAX_BACKOFF,

@@ -7,7 +7,7 @@ use crate::sim::event_queue::Micros;
 use migration::delivery::Delivery;
 use network::declared::cookie;
 use openflow::Role;
-use state::{Level, Op};
+use state::Op;
 use vswitch::ConnectionId;
 use vswitch::oracle::{Case, Mode, Promise};
 
@@ -149,9 +149,9 @@ impl World {
         if let Some(id) = record.migration {
             return Some(format!("migration {id} of switch {number} is not over"));
         }
-        let wanted = if self.scenario.level < Level::FOURTH { self.nodes.len() - 1 } else { 2 };
+
         let (standbys, next) = (&record.standbys, self.log.truth.next_standbys_of(inner.dpid()));
-        if standbys.len() != wanted || !next.is_empty() {
+        if standbys.len() != 2 || !next.is_empty() {
             return Some(format!(
                 "switch {number} has the standbys {standbys:?}, and awaits {next:?}"
             ));
@@ -228,7 +228,6 @@ impl World {
     /// Returns what the oracle knows of a switch.
     pub(super) fn case(&self, switch: usize) -> Case {
         let mode = match self.scenario.delivery {
-            _ if self.scenario.level < Level::THIRD => Mode::BestEffort,
             Delivery::BestEffort => Mode::BestEffort,
             Delivery::ExactlyOnce if self.scenario.workload != Workload::Guest => Mode::ExactlyOnce,
             Delivery::AtLeastOnce | Delivery::ExactlyOnce => Mode::AtLeastOnce,

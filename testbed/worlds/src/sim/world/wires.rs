@@ -501,7 +501,7 @@ impl World {
         let (now, run, up) = (self.now(), self.node(to).run, self.node(to).up);
         self.trace.say(now, || format!("node {from} -> node {to}: {}", told(&message.body)));
         let Some(stream) = self.streams.get_mut(&(from, to)) else { return };
-        if !up || (stream.broken_until > now && self.scenario.level < state::Level::SIXTH) {
+        if !up {
             return;
         }
         let (at, epoch) =
