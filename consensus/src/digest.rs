@@ -3,6 +3,7 @@
 //! CRC-64/XZ over the encoded state. Nodes that applied the same entries have the same bytes in any release, because the
 //! cluster level sets the encoding and all maps are ordered. It detects accidents, but not tampering.
 
+use crc::{CRC_64_XZ, Crc};
 use state::Ownership;
 
 /// Returns the digest of a state. It reads the whole state, so compute it only on demand.
@@ -11,30 +12,10 @@ pub fn digest(state: &Ownership) -> u64 {
     crc64(&encoded)
 }
 
-/// CRC-64/XZ: the reflected polynomial of ECMA-182, ones before and after.
 pub(crate) fn crc64(bytes: &[u8]) -> u64 {
-    let step = |crc: u64, &byte: &u8| TABLE[usize::from(crc as u8 ^ byte)] ^ (crc >> 8);
-    !bytes.iter().fold(!0, step)
+    static CRC: Crc<u64> = Crc::<u64>::new(&CRC_64_XZ);
+    CRC.checksum(bytes)
 }
-
-const TABLE: [u64; 256] = table();
-
-const fn table() -> [u64; 256] {
-    let mut table = [0; 256];
-    let mut byte = 0;
-    while byte < 256 {
-        let (mut crc, mut bit) = (byte as u64, 0);
-        while bit < 8 {
-            crc = if crc & 1 == 1 { (crc >> 1) ^ POLYNOMIAL } else { crc >> 1 };
-            bit += 1;
-        }
-        table[byte] = crc;
-        byte += 1;
-    }
-    table
-}
-
-const POLYNOMIAL: u64 = 0xc96c_5795_d787_0f42;
 
 #[cfg(test)]
 mod tests {

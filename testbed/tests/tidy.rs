@@ -40,7 +40,8 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     ("consensus/state", "openflow network baton-app balance names migration postcard serde sha2 thiserror"),
     ("controller/seat", "openflow tables network baton-app migration state bytes cov-mark postcard serde sha2 thiserror"),
     ("controller/guest", "openflow network migration state seat bytes cov-mark siphasher thiserror"),
-    ("consensus", "migration platform state crc32c openraft postcard prost rustix serde sled thiserror tokio tokio-stream tonic
+    // `crc` has the CRC-64 by which replicas compare their states.
+    ("consensus", "migration platform state crc crc32c openraft postcard prost rustix serde sled thiserror tokio tokio-stream tonic
         tonic-prost tracing"),
     // `tempfile` is optional, for the fixtures of tests. `clap` names the authorities.
     ("controller/pki", "openflow names aws-lc-rs clap platform rcgen rustix rustls serde
