@@ -24,7 +24,8 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     ("openflow/vswitch", "openflow bytes"),
     // The hashes are pure: they have no seed, or the caller supplies it.
     ("network/tables", "openflow bytes serde siphasher"),
-    ("network", "openflow tables bytes foldhash ipnet postcard serde siphasher thiserror"),
+    // `etherparse` has the Internet checksum. Its parsers would cost a packet-in more instructions.
+    ("network", "openflow tables bytes etherparse foldhash ipnet postcard serde siphasher thiserror"),
     ("apps/interface", "openflow tables network bytes serde serde_json serde_path_to_error thiserror"),
     // Services use only the public interface.
     ("apps/addresses", "baton-app etherparse serde"),

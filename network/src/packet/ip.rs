@@ -1,6 +1,7 @@
 //! The headers of IPv4 (RFC 791) and IPv6 (RFC 8200).
 
 use super::ethernet::{Header, IPV4, IPV6};
+use etherparse::checksum::Sum16BitWords;
 use ipnet::IpNet;
 use openflow::{Field, MacAddr, key};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -186,18 +187,21 @@ pub(crate) fn octets(address: IpAddr) -> Vec<u8> {
 
 /// The Internet checksum (RFC 1071).
 pub(super) fn checksum(bytes: &[u8]) -> [u8; 2] {
-    let word = |pair: &[u8]| u64::from(pair[0]) << 8 | u64::from(pair.get(1).copied().unwrap_or(0));
-    let mut sum: u64 = bytes.chunks(2).map(word).sum();
-    while sum > 0xffff {
-        sum = (sum & 0xffff) + (sum >> 16);
-    }
-    (!(sum as u16)).to_be_bytes()
+    // The library adds words in the byte order of the machine (RFC 1071 §2).
+    Sum16BitWords::new().add_slice(bytes).ones_complement().to_ne_bytes()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use proptest::prelude::*;
+
+    #[test]
+    fn the_checksum_is_that_of_the_example_in_rfc_1071() {
+        let bytes = [0x00, 0x01, 0xf2, 0x03, 0xf4, 0xf5, 0xf6, 0xf7];
+        assert_eq!(checksum(&bytes), [0x22, 0x0d]);
+        assert_eq!(checksum(&bytes[..7]), [0x23, 0x04], "an odd length is padded with zero");
+    }
 
     proptest! {
         #[test]
