@@ -4,10 +4,10 @@
 //! "BATONARC" | length of the next record (4, big-endian) | record of the description | state (postcard)
 //! ```
 //!
-//! The clients of 0.1 and 0.2 check a file before they keep it, and refuse newer forms. They get a description in the first form,
-//! and a state of level 2 at most. The rest of the state follows the description inside its record, where they ignore it.
-//! Later clients read that rest, and refuse a level above their own. Each level from 3 on therefore has its own place for the rest,
-//! and the other places are empty: a client reads only the places of the levels that it knows.
+//! The description begins alike in every form, so a client can check an archive whose state it cannot decode ([`Archive::check`]).
+//!
+//! Releases 0.3 to 0.6 also wrote a split form: a description in the first form, and a state of level 2. The rest of the state
+//! follows the description inside its record, in one of up to four places: one for each level from 3 on.
 //!
 //! It holds no vote, membership or log entry, so it can only start a new cluster ([`restore`](super::restore)).
 
@@ -15,7 +15,7 @@ use super::record::{self, Flaw};
 use crate::digest::crc64;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use state::{Level, Ownership};
+use state::Ownership;
 use std::io::Read;
 
 /// A state, and where it comes from.
@@ -51,7 +51,7 @@ impl Origin {
     }
 }
 
-/// What is in front of the state.
+/// What is in front of the state. Clients of other releases read it, so a new field can only follow the last.
 #[derive(Deserialize, Serialize)]
 struct Header {
     origin: Origin,
@@ -68,25 +68,34 @@ impl Archive {
     /// Returns the archive as it is written to a file.
     pub fn to_bytes(&self) -> Result<Vec<u8>, String> {
         let state = self.state.to_bytes().map_err(|error| error.to_string())?;
-        file(self.state.level(), &self.header(&state), &state)
-    }
-
-    /// Returns the archive as a file that the clients of all releases accept. This release restores all of it.
-    pub fn to_compatible_bytes(&self) -> Result<Vec<u8>, String> {
-        let [state, rest] = self.state.to_parts().map_err(|error| error.to_string())?;
-        let mut rests: [Vec<u8>; PLACES] = Default::default();
-        rests[self.state.level().0.saturating_sub(Level::THIRD.0) as usize] = rest;
-        file(Level::FIRST, &(self.header(&state), rests), &state)
-    }
-
-    fn header(&self, state: &[u8]) -> Header {
-        let origin = self.origin.clone();
-        Header { origin, state_digest: crc64(state), state_len: state.len() as u64 }
+        let (origin, state_len) = (self.origin.clone(), state.len() as u64);
+        let header = Header { origin, state_digest: crc64(&state), state_len };
+        let header = record::seal(self.state.level(), MAGIC, &header);
+        let header = header.map_err(|error| error.to_string())?;
+        let header_len = u32::try_from(header.len()).map_err(|error| error.to_string())?;
+        Ok([MAGIC, &header_len.to_be_bytes(), &header, &state].concat())
     }
 
     /// Reads an archive back; an error names the part of the file that is damaged.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, ArchiveError> {
-        parse(bytes).map_err(|(part, flaw)| ArchiveError { part, flaw })
+        let (record, _, state) = checked_parts(bytes)?;
+        let (header, rest) = with_rest::<4>(record)
+            .or_else(|_| with_rest::<3>(record))
+            .or_else(|_| with_rest::<2>(record))
+            .or_else(|_| with_rest::<1>(record))
+            .or_else(|_| with_rest::<0>(record))
+            .map_err(in_description)?;
+        let state = Ownership::from_parts([state, &rest]);
+        let state = state.map_err(|error| in_state(Flaw::Body(error.to_string())))?;
+        Ok(Self { origin: header.origin, state })
+    }
+
+    /// Checks the lengths and checksums of an archive of any level, without decoding its state.
+    ///
+    /// Returns its origin, and the checksum of its state. That is the state's digest, except in the split form.
+    pub fn check(bytes: &[u8]) -> Result<(Origin, u64), ArchiveError> {
+        let (_, header, _) = checked_parts(bytes)?;
+        Ok((header.origin, header.state_digest))
     }
 }
 
@@ -100,37 +109,35 @@ pub struct ArchiveError {
     pub flaw: Flaw,
 }
 
-fn file(level: Level, header: &impl Serialize, state: &[u8]) -> Result<Vec<u8>, String> {
-    let header = record::seal(level, MAGIC, header).map_err(|error| error.to_string())?;
-    let header_len = u32::try_from(header.len()).map_err(|error| error.to_string())?;
-    Ok([MAGIC, &header_len.to_be_bytes(), &header, state].concat())
+/// Returns the record of the description, what it says, and the state, if none of them is damaged.
+fn checked_parts(bytes: &[u8]) -> Result<(&[u8], Header, &[u8]), ArchiveError> {
+    let rest = bytes.strip_prefix(MAGIC).ok_or_else(|| ArchiveError {
+        part: "the start of the file",
+        flaw: Flaw::Body("it is not that of a snapshot of Baton".to_owned()),
+    })?;
+    let truncated = || in_description(Flaw::Truncated);
+    let (record_len, rest) = rest.split_first_chunk::<4>().ok_or_else(truncated)?;
+    let record_len = u32::from_be_bytes(*record_len) as usize;
+    let (record, state) = rest.split_at_checked(record_len).ok_or_else(truncated)?;
+    let (_, body) = record::verify(MAGIC, record).map_err(in_description)?;
+    let header: Header = postcard::from_bytes(body)
+        .map_err(|error| in_description(Flaw::Body(error.to_string())))?;
+    if state.len() as u64 != header.state_len {
+        let what = format!("it has {} bytes, not {}", state.len(), header.state_len);
+        return Err(in_state(Flaw::Body(what)));
+    }
+    if crc64(state) != header.state_digest {
+        return Err(in_state(Flaw::Checksum));
+    }
+    Ok((record, header, state))
 }
 
-fn parse(bytes: &[u8]) -> Result<Archive, (&'static str, Flaw)> {
-    let not_ours = || Flaw::Body("it is not that of a snapshot of Baton".to_owned());
-    let rest = bytes.strip_prefix(MAGIC).ok_or_else(|| ("the start of the file", not_ours()))?;
-    let description = |flaw| ("the description", flaw);
-    let (header_len, rest) =
-        rest.split_first_chunk::<4>().ok_or_else(|| description(Flaw::Truncated))?;
-    let header_len = u32::from_be_bytes(*header_len) as usize;
-    let (header, state) =
-        rest.split_at_checked(header_len).ok_or_else(|| description(Flaw::Truncated))?;
-    let (Header { origin, state_digest, state_len }, rest) = with_rest::<PLACES>(header)
-        .or_else(|_| with_rest::<3>(header))
-        .or_else(|_| with_rest::<2>(header))
-        .or_else(|_| with_rest::<1>(header))
-        .or_else(|_| with_rest::<0>(header))
-        .map_err(description)?;
-    if state.len() as u64 != state_len {
-        let what = format!("it has {} bytes, not {state_len}", state.len());
-        return Err(("the state", Flaw::Body(what)));
-    }
-    if crc64(state) != state_digest {
-        return Err(("the state", Flaw::Checksum));
-    }
-    let state = Ownership::from_parts([state, &rest]);
-    let state = state.map_err(|error| ("the state", Flaw::Body(error.to_string())))?;
-    Ok(Archive { origin, state })
+fn in_description(flaw: Flaw) -> ArchiveError {
+    ArchiveError { part: "the description", flaw }
+}
+
+fn in_state(flaw: Flaw) -> ArchiveError {
+    ArchiveError { part: "the state", flaw }
 }
 
 /// Reads a description that `N` places for the rest of the state follow.
@@ -143,8 +150,6 @@ where
 }
 
 const MAGIC: &[u8] = b"BATONARC";
-/// Places for the rest of the state: one for each level from 3 on.
-const PLACES: usize = (Level::NEWEST.0 - Level::SECOND.0) as usize;
 
 #[cfg(test)]
 pub(super) mod tests {
@@ -152,7 +157,7 @@ pub(super) mod tests {
     use crate::store::tests::assert_damage_is_refused;
     use migration::NodeId;
     use openflow::{Dpid, GenerationId};
-    use state::{Addresses, AlarmChange, AlarmKind, Command, Op, Subject};
+    use state::{Addresses, Command, Level, Op};
 
     /// An archive with three nodes, and a switch that one of them owns.
     pub(in crate::store) fn archive() -> Archive {
@@ -177,40 +182,23 @@ pub(super) mod tests {
         let again = Archive::from_bytes(&archive.to_bytes().unwrap()).unwrap();
         assert_eq!(again, archive);
         assert_eq!(again.digest(), crate::digest(&archive.state));
+        let checked = Archive::check(&archive.to_bytes().unwrap()).unwrap();
+        assert_eq!(checked, (again.origin, archive.digest()));
     }
 
     #[test]
-    fn the_compatible_form_holds_the_whole_state_of_each_level() {
-        let mut archive = archive();
-        for level in (1..=Level::NEWEST.0).map(Level) {
-            let kinds = AlarmKind::ALL.into_iter().filter(|kind| kind.level() <= level);
-            let raised =
-                kinds.map(|kind| (Subject::Node(NodeId(1)), kind, String::new())).collect();
-            let alarms = AlarmChange { node: NodeId(1), boot: 1, raised, cleared: vec![] };
-            for op in [Op::Raise(level), Op::Alarms(alarms)] {
-                archive.state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
-            }
-            assert_eq!(archive.state.alarms().is_empty(), level == Level::FIRST);
-            let bytes = archive.to_compatible_bytes().unwrap();
-            assert_eq!(Archive::from_bytes(&bytes).unwrap(), archive);
-        }
-    }
-
-    #[test]
-    fn the_compatible_forms_of_earlier_releases_come_back() {
-        let mut archive = archive();
-        for level in Level::THIRD.0..Level::NEWEST.0 {
-            let op = Op::Raise(Level(level));
-            archive.state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
-            let [state, rest] = archive.state.to_parts().unwrap();
-            let header = archive.header(&state);
-            let bytes = match Level(level) {
-                Level::THIRD => file(Level::FIRST, &(header, rest), &state),
-                Level::FOURTH => file(Level::FIRST, &(header, [vec![], rest]), &state),
-                Level::FIFTH => file(Level::FIRST, &(header, [vec![], vec![], rest]), &state),
-                _ => panic!("add the form of level {level}"),
-            };
-            assert_eq!(Archive::from_bytes(&bytes.unwrap()).unwrap(), archive);
+    fn the_split_form_of_each_release_is_read_whole() {
+        // Each release has written its file, and has printed the digest.
+        let stored: [(u32, &[u8], u64); 4] = [
+            (3, include_bytes!("../../tests/data/split-3.snapshot"), 0xee93_1b04_d6fa_4d03),
+            (4, include_bytes!("../../tests/data/split-4.snapshot"), 0x1d12_1bd1_dac0_682c),
+            (5, include_bytes!("../../tests/data/split-5.snapshot"), 0x5fb6_ffc7_a793_40e8),
+            (6, include_bytes!("../../tests/data/split-6.snapshot"), 0x7be4_45e7_a9fd_c7f8),
+        ];
+        for (level, bytes, digest) in stored {
+            let archive = Archive::from_bytes(bytes).unwrap();
+            assert_eq!((archive.state.level(), archive.digest()), (Level(level), digest));
+            assert!(archive.state.policy().rules_of(Dpid(1)).is_some(), "level {level}");
         }
     }
 
@@ -218,6 +206,7 @@ pub(super) mod tests {
     fn every_flipped_bit_and_every_other_length_is_refused() {
         let whole = archive().to_bytes().unwrap();
         assert_damage_is_refused(&whole, |bytes| Archive::from_bytes(bytes).is_err());
+        assert_damage_is_refused(&whole, |bytes| Archive::check(bytes).is_err());
         let longer = [whole, vec![0]].concat();
         let error = Archive::from_bytes(&longer).unwrap_err().to_string();
         assert!(error.starts_with("the state: it cannot be decoded: it has "), "{error}");

@@ -86,16 +86,22 @@ pub(crate) fn seal<T: Serialize>(
 
 /// Verifies and decodes a record.
 pub(crate) fn unseal<T: DeserializeOwned>(key: &[u8], record: &[u8]) -> Result<T, Flaw> {
-    let (stored, rest) = record.split_first_chunk::<4>().ok_or(Flaw::Truncated)?;
-    let (&form, body) = rest.split_first().ok_or(Flaw::Truncated)?;
-    if u32::from_be_bytes(*stored) != checksum(key, rest) {
-        return Err(Flaw::Checksum);
-    }
+    let (form, body) = verify(key, record)?;
     // All forms have one encoding: later ones hold variants that earlier releases do not know.
     if !(form_of(Level::FIRST)..=form_of(Level::NEWEST)).contains(&form) {
         return Err(Flaw::Version(form));
     }
     postcard::from_bytes(body).map_err(|e| Flaw::Body(e.to_string()))
+}
+
+/// Checks the checksum of a record, and returns its form and its body.
+pub(super) fn verify<'a>(key: &[u8], record: &'a [u8]) -> Result<(u8, &'a [u8]), Flaw> {
+    let (stored, rest) = record.split_first_chunk::<4>().ok_or(Flaw::Truncated)?;
+    let (&form, body) = rest.split_first().ok_or(Flaw::Truncated)?;
+    if u32::from_be_bytes(*stored) != checksum(key, rest) {
+        return Err(Flaw::Checksum);
+    }
+    Ok((form, body))
 }
 
 /// Checks that `entry`, found as number `index`, can follow on from `before`.

@@ -229,24 +229,12 @@ impl Ownership {
         postcard::to_extend(&(self.level(), self.later.sections()?), bytes)
     }
 
-    /// Returns the state in two parts: one that releases 0.1 and 0.2 read, and the rest.
-    pub fn to_parts(&self) -> Result<[Vec<u8>; 2], postcard::Error> {
-        if self.level() <= Level::SECOND {
-            return Ok([self.to_bytes()?, vec![]]);
-        }
-        // Later levels have more kinds of alarms.
-        let is_old = |(number, _): &(u32, Vec<u8>)| (FORGOTTEN..=GROUPS).contains(number);
-        let (old, new): (Sections, Sections) = self.later.sections()?.into_iter().partition(is_old);
-        let first = postcard::to_stdvec(&(Written(self), Level::SECOND, old))?;
-        Ok([first, postcard::to_stdvec(&(self.level(), new))?])
-    }
-
     /// Reads a state that any release up to this one has written.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, NoState> {
         Self::from_parts([bytes, &[]])
     }
 
-    /// Reads what [`Self::to_parts`] has written.
+    /// Reads a state that an archive holds in two parts. The second has the true level, and further sections.
     pub fn from_parts([first, second]: [&[u8]; 2]) -> Result<Self, NoState> {
         let (Read(mut state), rest) = postcard::take_from_bytes(first)?;
         let (mut level, mut sections) = (Level::FIRST, Sections::new());

@@ -324,16 +324,16 @@ pub struct StatusReply {
     /// the same entry.
     #[prost(string, tag = "14")]
     pub digest: ::prost::alloc::string::String,
-    /// The cluster level that all members support; it enables new commands and formats. Release 0.1 has only the first, and sends 0.
+    /// The cluster level that all members support; it enables new commands and formats.
     #[prost(uint32, tag = "15")]
     pub level: u32,
     /// Alarms of nodes and their switches; each is also a problem.
     #[prost(message, repeated, tag = "16")]
     pub alarms: ::prost::alloc::vec::Vec<Alarm>,
-    /// Wall clock of the answering node, in milliseconds since 1970; 0 from older releases.
+    /// Wall clock of the answering node, in milliseconds since 1970.
     #[prost(uint64, tag = "17")]
     pub at_ms: u64,
-    /// Free space on the disk of the answering node's data directory; absent from older releases.
+    /// Free space on the disk of the answering node's data directory.
     #[prost(uint64, optional, tag = "18")]
     pub disk_free_bytes: ::core::option::Option<u64>,
     /// Reminders of settings that users may have forgotten, a sentence each. They are not problems.
@@ -351,25 +351,23 @@ pub struct StatusReply {
     /// If asked for: up to 2 MiB of bridges, first those with findings.
     #[prost(message, repeated, tag = "35")]
     pub bridges: ::prost::alloc::vec::Vec<Bridge>,
-    /// Absent from releases before 0.3.
     #[prost(message, optional, tag = "23")]
     pub timing: ::core::option::Option<Timing>,
-    /// Whether the answering node has the method Apply; false from releases before 0.4.
+    /// Always true.
     #[prost(bool, tag = "24")]
     pub serves_apply: bool,
     /// The nodes that have a demand of 2 % or more, or at which packet-ins wait.
     #[prost(message, repeated, tag = "40")]
     pub demands: ::prost::alloc::vec::Vec<NodeDemand>,
-    /// How many nodes the load needs, each with a demand of 70 %: at least 1, and 0 from releases before 0.4.
+    /// How many nodes the load needs, each with a demand of 70 %: at least 1.
     #[prost(uint32, tag = "41")]
     pub nodes_needed: u32,
     /// With try_commit: what went wrong.
     #[prost(string, repeated, tag = "42")]
     pub commit_failures: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// Absent from releases before 0.5.
     #[prost(message, optional, tag = "43")]
     pub tolerance: ::core::option::Option<Tolerance>,
-    /// The problems, alarms and warnings with their next steps, the worst first; empty from releases before 0.5.
+    /// The problems, alarms and warnings with their next steps, the worst first.
     #[prost(message, repeated, tag = "44")]
     pub conditions: ::prost::alloc::vec::Vec<Condition>,
 }
@@ -479,7 +477,7 @@ pub struct NodeDelays {
     /// Age of its oldest unfinished sync.
     #[prost(uint64, tag = "5")]
     pub pending_sync_us: u64,
-    /// Committed entries that it has not stored; absent under a leader before release 0.4.
+    /// Committed entries that it has not stored.
     #[prost(uint64, optional, tag = "6")]
     pub lag: ::core::option::Option<u64>,
 }
@@ -677,7 +675,7 @@ pub struct SaveSnapshotRequest {
     /// Save what the answering node has, without asking a majority. Its newest changes may be missing.
     #[prost(bool, tag = "3")]
     pub stale: bool,
-    /// The highest cluster level that the client reads. Below the cluster's, the file has a form that every release accepts.
+    /// Only a node of release 0.6 reads it: if it is below the cluster's level, that node sends the state in two parts.
     #[prost(uint32, tag = "4")]
     pub level: u32,
 }
@@ -692,6 +690,22 @@ pub struct SnapshotChunk {
     pub file_len: u64,
     #[prost(bytes = "vec", tag = "2")]
     pub data: ::prost::alloc::vec::Vec<u8>,
+    /// Absent from a node of release 0.6.
+    #[prost(message, optional, tag = "3")]
+    pub counts: ::core::option::Option<SnapshotCounts>,
+}
+/// What a snapshot holds, for a client that cannot decode it.
+#[derive(serde::Serialize)]
+#[derive(serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SnapshotCounts {
+    #[prost(uint64, tag = "1")]
+    pub switches: u64,
+    #[prost(uint64, tag = "2")]
+    pub nodes: u64,
+    #[prost(uint64, tag = "3")]
+    pub migrations: u64,
 }
 #[derive(serde::Serialize)]
 #[derive(serde::Deserialize)]
@@ -732,7 +746,7 @@ pub struct Node {
     /// Its lasting name; empty if it has only a number.
     #[prost(string, tag = "30")]
     pub name: ::prost::alloc::string::String,
-    /// Whether it votes; absent from releases before 0.4, where every follower does.
+    /// Whether it votes.
     #[prost(bool, optional, tag = "31")]
     pub voter: ::core::option::Option<bool>,
     /// Switches that it owns.
@@ -762,7 +776,7 @@ pub struct Node {
     /// The drain that runs.
     #[prost(message, optional, tag = "12")]
     pub drain: ::core::option::Option<Drain>,
-    /// Its release, like 0.2.0; empty if the answering node does not know it.
+    /// Its release, like 0.6.0; empty if the answering node does not know it.
     #[prost(string, tag = "13")]
     pub version: ::prost::alloc::string::String,
     /// The highest cluster level that this release supports; 0 if that is not known.
@@ -988,7 +1002,7 @@ pub struct AddNodeReply {
     /// Entries of the log that it lacks; 0 once it has caught up. Ask again until then.
     #[prost(uint64, tag = "1")]
     pub behind: u64,
-    /// Whether it votes; absent from releases before 0.4.
+    /// Whether it votes.
     #[prost(bool, optional, tag = "2")]
     pub voter: ::core::option::Option<bool>,
 }
@@ -1020,7 +1034,7 @@ pub struct RemoveNodeReply {
     /// The voters that remain.
     #[prost(uint64, repeated, tag = "1")]
     pub voters: ::prost::alloc::vec::Vec<u64>,
-    /// As in the request; absent from releases that ignore it.
+    /// As in the request.
     #[prost(bool, optional, tag = "2")]
     pub block_name: ::core::option::Option<bool>,
 }
@@ -1186,7 +1200,7 @@ pub struct DeclareReply {
     /// Bytes of the quota for declared objects that the request takes; negative if it frees some.
     #[prost(int64, tag = "5")]
     pub growth_bytes: i64,
-    /// Bytes of the quota that were free before it; absent from releases without a quota.
+    /// Bytes of the quota that were free before it.
     #[prost(uint64, optional, tag = "6")]
     pub free_bytes: ::core::option::Option<u64>,
 }
@@ -1492,7 +1506,7 @@ pub struct ShowPolicyReply {
     pub revision: u64,
     #[prost(message, optional, tag = "4")]
     pub policy: ::core::option::Option<Policy>,
-    /// Whether it cannot change yet, because some members run an older release.
+    /// Always false.
     #[prost(bool, tag = "5")]
     pub needs_upgrade: bool,
 }
@@ -2075,7 +2089,7 @@ pub struct ListLoadsReply {
     pub applied: u64,
     #[prost(message, repeated, tag = "3")]
     pub loads: ::prost::alloc::vec::Vec<Load>,
-    /// Nodes that are up but did not answer, or whose release reports no loads.
+    /// Nodes that are up but did not answer.
     #[prost(uint64, repeated, tag = "4")]
     pub silent: ::prost::alloc::vec::Vec<u64>,
 }
@@ -2427,7 +2441,6 @@ pub struct ShowSwitchReply {
     /// Guarantees that the switch does not give, as far as any of these nodes has seen.
     #[prost(message, repeated, tag = "5")]
     pub lacks: ::prost::alloc::vec::Vec<Lack>,
-    /// Absent from older releases.
     #[prost(message, optional, tag = "6")]
     pub delivery: ::core::option::Option<Delivery>,
 }

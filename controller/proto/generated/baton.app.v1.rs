@@ -46,7 +46,7 @@ pub struct Hello {
 pub struct ToApp {
     #[prost(message, repeated, tag = "1")]
     pub inputs: ::prost::alloc::vec::Vec<Input>,
-    /// The cluster's level; 0 from release 0.3.
+    /// The cluster's level.
     #[prost(uint32, tag = "2")]
     pub level: u32,
 }

@@ -16,7 +16,7 @@ pub const ADMIN_SCHEMAS: &str = include_str!("../generated/admin.json");
 pub const ADMIN_DESCRIPTORS: &[u8] = include_bytes!("../generated/admin.bin");
 /// The trailer that says how far the method `Apply` came before its error.
 pub const APPLY_FAILURE: &str = "baton-failure";
-/// Bytes of a request that lists no objects. Releases before 0.3 accept no larger request of any kind.
+/// Bytes of a request that lists no objects.
 pub const MAX_REQUEST: usize = 64 << 10;
 /// The metadata in which a reply about moves names the node whose guest decides for all switches.
 pub const DECIDER: &str = "baton-decider";

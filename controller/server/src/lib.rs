@@ -29,7 +29,7 @@ pub use events::{EventBuffer, log_observer};
 pub use host_names::HostNames;
 // The command line shares the limits of files, and finds the rules that older releases declared as flows.
 pub use operations::file;
-pub use operations::read_connection;
+pub use operations::{read_connection, snapshot_counts};
 pub use port::serve;
 pub use rest::{is_same_origin, problem};
 pub use server::Server;

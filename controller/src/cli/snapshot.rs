@@ -13,7 +13,9 @@ use baton_config::Config;
 use baton_log::audit::restored::Restored;
 use baton_node::cluster::succession::{lineage_after, write_lineage};
 use baton_pki::utc::unix_ms;
-use consensus::{Archive, RestoreError, check_members, check_restore, restore};
+use baton_proto::admin::SnapshotCounts;
+use baton_server::snapshot_counts;
+use consensus::{Archive, Origin, RestoreError, check_members, check_restore, restore};
 use serde::Serialize;
 use std::fs;
 use std::io::{self, Read};
@@ -136,23 +138,27 @@ struct Summary {
     applied: u64,
     term: u64,
     digest: String,
-    switches: usize,
-    nodes: usize,
-    migrations: usize,
+    switches: u64,
+    nodes: u64,
+    migrations: u64,
     saved_at_ms: u64,
 }
 
 impl Summary {
     fn of(file: &Path, archive: &Archive) -> Self {
-        let Archive { origin, state } = archive;
+        Self::new(file, &archive.origin, archive.digest(), snapshot_counts(archive))
+    }
+
+    fn new(file: &Path, origin: &Origin, digest: u64, counts: SnapshotCounts) -> Self {
+        let SnapshotCounts { switches, nodes, migrations } = counts;
         Self {
             file: file.to_owned(),
             applied: origin.applied,
             term: origin.term,
-            digest: format!("{:016x}", archive.digest()),
-            switches: state.switches().len(),
-            nodes: state.nodes().len(),
-            migrations: state.migrations().len(),
+            digest: format!("{digest:016x}"),
+            switches,
+            nodes,
+            migrations,
             saved_at_ms: origin.saved_at_ms,
         }
     }

@@ -62,6 +62,7 @@ pub(super) use migrations::Migrations;
 pub(super) use names::Names;
 pub(super) use request::{Attributed, Summary, summarize};
 pub(super) use snapshot::Chunks;
+pub use snapshot::snapshot_counts;
 pub(super) use watch::MAX_WATCHERS;
 
 use super::Node;

@@ -5,7 +5,7 @@ use super::request::Attributed;
 use crate::Node;
 use baton_node::cluster::proposal::unavailable;
 use baton_pki::utc::unix_ms;
-use baton_proto::admin::{SaveSnapshotRequest, SnapshotChunk};
+use baton_proto::admin::{SaveSnapshotRequest, SnapshotChunk, SnapshotCounts};
 use consensus::Archive;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -38,21 +38,29 @@ async fn send(node: &Node, request: &SaveSnapshotRequest) -> Result<Chunks, Stat
     } else {
         node.consensus.archive(unix_ms()).await.map_err(unavailable)?
     };
-    let is_current = request.level >= archive.state.level().0;
-    let encode = if is_current { Archive::to_bytes } else { Archive::to_compatible_bytes };
-    let encoded = platform::spawn_blocking(move || encode(&archive)).await;
+    let counts = Some(snapshot_counts(&archive));
+    let encoded = platform::spawn_blocking(move || archive.to_bytes()).await;
     let file = encoded.map_err(|error| Status::internal(error.to_string()))?;
     let file = file.map_err(Status::internal)?;
     let (client, chunks) = mpsc::channel(AHEAD);
     tokio::spawn(async move {
         let file_len = file.len() as u64;
         for data in file.chunks(CHUNK_BYTES).map(<[u8]>::to_vec) {
-            if client.send(Ok(SnapshotChunk { file_len, data })).await.is_err() {
+            if client.send(Ok(SnapshotChunk { file_len, data, counts })).await.is_err() {
                 return;
             }
         }
     });
     Ok(ReceiverStream::new(chunks))
+}
+
+/// Counts what a snapshot holds.
+pub fn snapshot_counts(Archive { state, .. }: &Archive) -> SnapshotCounts {
+    SnapshotCounts {
+        switches: state.switches().len() as u64,
+        nodes: state.nodes().len() as u64,
+        migrations: state.migrations().len() as u64,
+    }
 }
 
 const CHUNK_BYTES: usize = 256 << 10;

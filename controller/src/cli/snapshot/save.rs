@@ -1,4 +1,6 @@
 //! `baton snapshot save`: gets the state from a node or a data directory, checks it, and only then writes it.
+//!
+//! The check covers lengths and checksums alone, so a node of a later release can send what this one cannot decode.
 
 use super::Summary;
 use crate::cli::args::{Common, Save};
@@ -7,14 +9,23 @@ use crate::cli::{actor, block_on, connect, out, request};
 use baton_metrics::health::conditions::RECOVERY;
 use baton_node::backup;
 use baton_pki::utc::unix_ms;
-use baton_proto::admin::SaveSnapshotRequest;
+use baton_proto::admin::{SaveSnapshotRequest, SnapshotChunk, SnapshotCounts};
+use baton_server::snapshot_counts;
 use consensus::{Archive, IdentityError, StartError};
-use state::Level;
 use std::fs::{self, File, Metadata};
 use std::io::{self, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use tokio_stream::{Stream, StreamExt};
+use tonic::Status;
+
+/// The bytes of a snapshot, and what its source says that they hold.
+#[derive(Default)]
+struct Snapshot {
+    bytes: Vec<u8>,
+    counts: Option<SnapshotCounts>,
+}
 
 pub(super) fn save(common: &Common, args: &Save) -> Result<(), Failure> {
     let file = &args.file;
@@ -23,12 +34,8 @@ pub(super) fn save(common: &Common, args: &Save) -> Result<(), Failure> {
         let failure = Failure::new(Exit::Usage, NOT_SAVED, "standard output is a terminal");
         return Err(failure.hint("name a file, or redirect it: baton snapshot save - > FILE"));
     }
-    let finish = |bytes: Vec<u8>| {
-        let invalid = |error| format!("the node sent an invalid snapshot: {error}");
-        let archive = Archive::from_bytes(&bytes).map_err(|error| failure(invalid(error)))?;
-        let written = if to_stdout { write_stdout(&bytes) } else { write(file, &bytes) };
-        written.map_err(|error| failure(format!("{}: {error}", file.display())))?;
-        let summary = Summary::of(file, &archive);
+    let finish = |snapshot| {
+        let summary = store(&snapshot, file, to_stdout)?;
         if !to_stdout {
             return out::show(common.output, &summary, Summary::text);
         }
@@ -41,33 +48,59 @@ pub(super) fn save(common: &Common, args: &Save) -> Result<(), Failure> {
     }
 }
 
-async fn download(common: &Common, args: &Save) -> Result<Vec<u8>, Failure> {
-    let failed = |status| Failure::from_status(NOT_SAVED, &status);
+/// Writes a snapshot as it is, unless it is truncated or damaged.
+fn store(snapshot: &Snapshot, file: &Path, to_stdout: bool) -> Result<Summary, Failure> {
+    let Snapshot { bytes, counts } = snapshot;
+    let invalid = |error| failure(format!("the node sent an invalid snapshot: {error}"));
+    let (origin, digest) = Archive::check(bytes).map_err(invalid)?;
+    let counts = match counts {
+        Some(counts) => *counts,
+        // A node of release 0.6 sends none, and this release decodes all of its states.
+        None => snapshot_counts(&Archive::from_bytes(bytes).map_err(invalid)?),
+    };
+    let written = if to_stdout { write_stdout(bytes) } else { write(file, bytes) };
+    written.map_err(|error| failure(format!("{}: {error}", file.display())))?;
+    Ok(Summary::new(file, &origin, digest, counts))
+}
+
+async fn download(common: &Common, args: &Save) -> Result<Snapshot, Failure> {
     let (reason, stale) = (args.reason.clone(), args.stale);
-    let message = SaveSnapshotRequest { reason, actor: actor(), stale, level: Level::NEWEST.0 };
+    let message = SaveSnapshotRequest { reason, actor: actor(), stale, level: u32::MAX };
     let downloaded = async {
         let chunks = connect(common).await?.save_snapshot(request(common, message)).await;
-        let (mut chunks, mut bytes) = (chunks.map_err(failed)?.into_inner(), Vec::new());
-        while let Some(chunk) = chunks.message().await.map_err(failed)? {
-            bytes.extend(chunk.data);
-            if bytes.len() as u64 > chunk.file_len {
-                return Err(failure("the node sent more bytes than it had announced"));
-            }
-        }
-        Ok(bytes)
+        let chunks = chunks.map_err(|status| Failure::from_status(NOT_SAVED, &status))?;
+        receive(chunks.into_inner()).await
     };
     downloaded.await.map_err(|failure| match failure.exit {
         Exit::Unhealthy if stale => failure.hint(
-            "for a node that is stopped, or older than 0.3, run on its machine: baton snapshot save FILE --data-dir DIR",
+            "for a node that is stopped, run on its machine: baton snapshot save FILE --data-dir DIR",
         ),
         Exit::Unhealthy => failure.hint(RECOVERY),
         _ => failure,
     })
 }
 
-fn read_directory(dir: &Path) -> Result<Vec<u8>, Failure> {
+async fn receive(
+    mut chunks: impl Stream<Item = Result<SnapshotChunk, Status>> + Unpin,
+) -> Result<Snapshot, Failure> {
+    let mut snapshot = Snapshot::default();
+    while let Some(chunk) = chunks.next().await {
+        let chunk = chunk.map_err(|status| Failure::from_status(NOT_SAVED, &status))?;
+        snapshot.bytes.extend(chunk.data);
+        snapshot.counts = chunk.counts;
+        if snapshot.bytes.len() as u64 > chunk.file_len {
+            return Err(failure("the node sent more bytes than it had announced"));
+        }
+    }
+    Ok(snapshot)
+}
+
+fn read_directory(dir: &Path) -> Result<Snapshot, Failure> {
     match Archive::of_directory(dir, unix_ms()) {
-        Ok(Some(archive)) => archive.to_bytes().map_err(failure),
+        Ok(Some(archive)) => {
+            let bytes = archive.to_bytes().map_err(failure)?;
+            Ok(Snapshot { bytes, counts: Some(snapshot_counts(&archive)) })
+        }
         Ok(None) => {
             let why = format!("{} holds no node's data", dir.display());
             let hint = "name the folder that node.data_dir names in the node's configuration";
@@ -107,3 +140,57 @@ fn failure(why: impl Into<String>) -> Failure {
 }
 
 const NOT_SAVED: &str = "no snapshot was saved";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// Returns an intact archive of level 250, whose state no release decodes.
+    #[rustfmt::skip]
+    fn undecodable() -> Vec<u8> {
+        let description = [
+            0x00, 0x00, 0x00, 0x14,                                     // length of the record
+            0x63, 0x79, 0x44, 0x80,                                     // its checksum
+            0xff,                                                       // form
+            0x05, 0x11, 0x03, 0x09,                                     // cluster, applied, term, saved_at_ms
+            0xf6, 0x81, 0xea, 0x90, 0xc0, 0xdd, 0xea, 0xaf, 0x99, 0x01, // digest of the state
+            0x15,                                                       // length of the state
+        ];
+        [&b"BATONARC"[..], &description, b"a state of the future"].concat()
+    }
+
+    async fn save_from_node(bytes: &[u8], file: &Path) -> Result<Summary, Failure> {
+        let counts = Some(SnapshotCounts { switches: 4, nodes: 3, migrations: 2 });
+        let file_len = undecodable().len() as u64;
+        let chunk = |data: &[u8]| Ok(SnapshotChunk { file_len, data: data.to_vec(), counts });
+        store(&receive(tokio_stream::iter(bytes.chunks(16).map(chunk))).await?, file, false)
+    }
+
+    #[tokio::test]
+    async fn a_snapshot_that_this_build_cannot_decode_is_saved_byte_for_byte() {
+        let (dir, bytes) = (tempfile::tempdir().unwrap(), undecodable());
+        let file = dir.path().join("a.snapshot");
+        Archive::from_bytes(&bytes).unwrap_err();
+        let summary = save_from_node(&bytes, &file).await.unwrap();
+        assert_eq!(fs::read(&file).unwrap(), bytes);
+        let expected = json!({
+            "file": file, "applied": 17, "term": 3, "digest": "995faaec021a80f6",
+            "switches": 4, "nodes": 3, "migrations": 2, "saved_at_ms": 9,
+        });
+        assert_eq!(json!(summary), expected);
+    }
+
+    #[tokio::test]
+    async fn a_truncated_or_damaged_snapshot_leaves_no_file() {
+        let (dir, bytes) = (tempfile::tempdir().unwrap(), undecodable());
+        let file = dir.path().join("a.snapshot");
+        for at in 0..bytes.len() {
+            let mut damaged = bytes.clone();
+            damaged[at] ^= 1;
+            assert!(save_from_node(&damaged, &file).await.is_err(), "byte {at}");
+            assert!(save_from_node(&bytes[..at], &file).await.is_err(), "{at} bytes");
+        }
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+    }
+}

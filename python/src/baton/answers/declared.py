@@ -38,7 +38,7 @@ class DeclareReply(Answer):
     growth_bytes: int = 0
     """Bytes of the quota for declared objects that the request takes; negative if it frees some."""
     free_bytes: Optional[int] = None
-    """Bytes of the quota that were free before it; absent from releases without a quota."""
+    """Bytes of the quota that were free before it."""
 
 
 class Declared(Answer):

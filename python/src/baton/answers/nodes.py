@@ -69,7 +69,7 @@ class Node(Answer):
     drain: Optional[Drain]
     """The drain that runs."""
     version: str
-    """Its release, like 0.2.0; empty if the answering node does not know it."""
+    """Its release, like 0.6.0; empty if the answering node does not know it."""
     supports: int
     """The highest cluster level that this release supports; 0 if that is not known."""
     awaited: int = 0
@@ -77,7 +77,7 @@ class Node(Answer):
     name: str = ""
     """Its lasting name; empty if it has only a number."""
     voter: Optional[bool] = None
-    """Whether it votes; absent from releases before 0.4, where every follower does."""
+    """Whether it votes."""
 
 
 class Cordon(Answer):

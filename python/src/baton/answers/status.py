@@ -68,7 +68,7 @@ class NodeDelays(Answer):
     pending_sync_us: int = 0
     """Age of its oldest unfinished sync."""
     lag: Optional[int] = None
-    """Committed entries that it has not stored; absent under a leader before release 0.4."""
+    """Committed entries that it has not stored."""
 
 
 class Timing(Answer):
@@ -175,15 +175,13 @@ class Status(Answer):
     the same entry.
     """
     level: int
-    """The cluster level that all members support; it enables new commands and formats. Release 0.1 has only the
-    first, and sends 0.
-    """
+    """The cluster level that all members support; it enables new commands and formats."""
     alarms: list[Alarm]
     """Alarms of nodes and their switches; each is also a problem."""
     at_ms: int
-    """Wall clock of the answering node, in milliseconds since 1970; 0 from older releases."""
+    """Wall clock of the answering node, in milliseconds since 1970."""
     disk_free_bytes: Optional[int]
-    """Free space on the disk of the answering node's data directory; absent from older releases."""
+    """Free space on the disk of the answering node's data directory."""
     notes: list[str]
     """Reminders of settings that users may have forgotten, a sentence each. They are not problems."""
     balancer: Optional[Balancer] = None
@@ -191,23 +189,21 @@ class Status(Answer):
     guests: list[Guest] = msgspec.field(default_factory=list)
     """The guests of the nodes that answer, if the answering node has one."""
     timing: Optional[Timing] = None
-    """Absent from releases before 0.3."""
     remedies: list[Remedy] = msgspec.field(default_factory=list)
     """What to do about some of the problems, and about each lack of redundancy; those are notes too."""
     serves_apply: bool = False
-    """Whether the answering node has the method Apply; false from releases before 0.4."""
+    """Always true."""
     bridges: list[Bridge] = msgspec.field(default_factory=list)
     """If asked for: up to 2 MiB of bridges, first those with findings."""
     demands: list[NodeDemand] = msgspec.field(default_factory=list)
     """The nodes that have a demand of 2 % or more, or at which packet-ins wait."""
     nodes_needed: int = 0
-    """How many nodes the load needs, each with a demand of 70 %: at least 1, and 0 from releases before 0.4."""
+    """How many nodes the load needs, each with a demand of 70 %: at least 1."""
     commit_failures: list[str] = msgspec.field(default_factory=list)
     """With try_commit: what went wrong."""
     tolerance: Optional[Tolerance] = None
-    """Absent from releases before 0.5."""
     conditions: list[Condition] = msgspec.field(default_factory=list)
-    """The problems, alarms and warnings with their next steps, the worst first; empty from releases before 0.5."""
+    """The problems, alarms and warnings with their next steps, the worst first."""
 
 
 class LinkCount(Answer):

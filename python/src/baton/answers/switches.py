@@ -175,7 +175,6 @@ class SwitchDetails(Answer):
     lacks: list[Lack]
     """Guarantees that the switch does not give, as far as any of these nodes has seen."""
     delivery: Optional[Delivery] = None
-    """Absent from older releases."""
 
 
 class Change(Answer):
