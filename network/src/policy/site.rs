@@ -5,7 +5,7 @@ use super::interfaces::Interfaces;
 use super::rules::names::inner_set;
 use super::rules::numbered::NumberedList;
 use super::rules::{
-    NoList, NoRule, Numbering, ParsedList, Rule, RuleList, Sets, Verdict, check_set, digest, parse,
+    NoList, NoRule, Numbering, ParsedList, Rule, RuleList, Sets, Verdict, check_set, digest,
 };
 use crate::Topology;
 use openflow::Dpid;
@@ -142,23 +142,7 @@ impl Policy {
         own.filter(|it| !it.list.is_empty()).or_else(|| self.own_list_of(EVERY_SWITCH)).or(own)
     }
 
-    /// Returns whether nodes of release 0.3 would misread it.
-    pub fn needs_fourth_level(&self) -> bool {
-        self.interfaces != Interfaces::default()
-            || self.own_list_of(EVERY_SWITCH).is_some()
-            || self.routing.routes.iter().any(|it| it.router().1.is_some())
-            || self.lists.iter().flat_map(|it| &it.list.rules).any(Rule::has_effects)
-    }
-
-    /// Returns whether nodes of release 0.4 would misread it.
-    pub fn needs_fifth_level(&self) -> bool {
-        let mut rules = self.lists.iter().flat_map(|it| &it.list.rules).chain(&self.expectations);
-        rules.any(|rule| parse::needs_fifth_level(&rule.text))
-            || self.sets.values().flatten().any(|member| inner_set(member).is_some())
-            || self.routing.routes.array_windows().any(|[one, next]| one.to == next.to)
-    }
-
-    /// Returns a change of this policy with the numbers of its lists, which need cluster level 5.
+    /// Returns a change of this policy with the numbers of its lists.
     pub fn number(&self, change: PolicyChange) -> PolicyChange {
         let after = self.after(change.clone());
         let lists = self.lists.iter().filter(|it| !it.list.is_empty());

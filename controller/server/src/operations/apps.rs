@@ -100,11 +100,7 @@ impl Operations {
             crate::cost::check_depth("value", value.as_deref().unwrap_or_default())
                 .map_err(Status::invalid_argument)?;
             let write = AppWrite { app, key, value, expects };
-            let op = Op::SetApp { write: write.clone(), reason: requester.reason.clone() };
-            self.lookup(|state| {
-                state.check_level(&op).and_then(|()| state.check_app_write(&write))
-            })
-            .await?;
+            self.lookup(|state| state.check_app_write(&write)).await?;
             self.check_service(&write, None).await?;
             if !dry_run {
                 for op in Op::set_app(write.clone(), self.upload_id(), requester.reason.clone()) {

@@ -5,13 +5,12 @@ use super::hosts::{transit_of, vlan_of};
 use super::request::Attributed;
 use super::{Operations, batches, parse};
 use baton_config::{Named, bridge};
-use baton_node::cluster::proposal::refused;
 use baton_node::cluster::query::peer_of;
 use baton_node::tasks::routes::{Routed, plan_with_names};
 use baton_proto::admin as proto;
 use network::connection::Pair;
 use openflow::Dpid;
-use state::{Connection, Level, ObjectKind, Op, Ownership, Refusal};
+use state::{Connection, ObjectKind, Op, Ownership};
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
 
@@ -32,10 +31,6 @@ impl Operations {
                 wanted.map(|((name, _), change)| (name.clone(), change.protect)).collect();
             let changes = batches::last_of_each(changes, |(name, _)| name.clone());
             self.catch_up_if(protects.values().any(|it| *it)).await?;
-            let level = self.node.consensus.read(Ownership::level);
-            if level < Level::THIRD && protects.values().any(|it| *it) {
-                return Err(refused(&Refusal::NeedsLevel { needs: Level::THIRD, level }));
-            }
             self.lookup(|state| state.check_connect(&changes)).await?;
             let (mut done, all) = (0, changes.len());
             for changes in batches::split(changes).into_iter().filter(|_| !call.request.dry_run) {

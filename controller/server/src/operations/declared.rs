@@ -1,6 +1,5 @@
 //! Requests on declared flows, groups, meters and ports.
 
-use super::file::rule_flows;
 use super::request::Attributed;
 use super::written::Changes;
 use super::{Operations, batches, clip, parse};
@@ -11,7 +10,7 @@ use baton_node::cluster::query::{declared_states, peer_of};
 use baton_proto::admin as proto;
 use migration::NodeId;
 use openflow::Dpid;
-use state::{Declaration, Declarations, Done, Level, ObjectKind, Op};
+use state::{Declaration, Declarations, Done, ObjectKind, Op};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -28,8 +27,6 @@ pub(super) type BySwitch = BTreeMap<Dpid, Arc<Declarations>>;
 const MAX_IN_REPLY: usize = 1_000;
 /// Replies that wait for a client that reads slowly.
 const MAX_WAITING: usize = 4;
-const RULES_ARE_A_LIST: &str = "the rules of this switch are a list now, which a client of release 0.2 cannot change; the switch is \
-                                unchanged; next: apply the file with baton 0.3 or later";
 
 impl Operations {
     /// Declares or withdraws flows, groups and meters of a switch.
@@ -85,24 +82,6 @@ impl Operations {
         Ok(ReceiverStream::new(replies))
     }
 
-    /// Refuses rules as flows at a switch whose list would stay in force. `apply` sends a flow's usual name, and `flow add` none.
-    fn refuse_old_rules(&self, dpid: Dpid, changes: &[proto::Declaration]) -> Result<(), Status> {
-        let table = self.node.flow_tables.of(dpid).0.into();
-        let is_rule = |it: &proto::Declaration| {
-            !it.adopts
-                && it
-                    .spec
-                    .as_ref()
-                    .is_some_and(|spec| rule_flows::is_first_rule(&it.name, spec, table))
-        };
-        if changes.iter().any(is_rule)
-            && self.node.consensus.read(|state| state.policy().rules_of(dpid).is_some())
-        {
-            return Err(Status::failed_precondition(RULES_ARE_A_LIST));
-        }
-        Ok(())
-    }
-
     async fn put_declarations(
         &self,
         call: &Attributed<proto::DeclareRequest>,
@@ -117,9 +96,6 @@ impl Operations {
                 format!("{name:?}: `adopts` needs a `spec`; without one it would be withdrawn");
             return Err(Status::invalid_argument(why));
         }
-        // The level may have risen just now.
-        self.catch_up_if(self.node.consensus.read(|state| state.level()) < Level::THIRD).await?;
-        self.refuse_old_rules(dpid, &changes)?;
         let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes)?;
         let names = changes.iter().map(|it| it.name.clone()).collect();
         let changes = batches::last_of_each(changes, |it| (it.kind, it.name.clone()));

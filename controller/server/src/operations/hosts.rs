@@ -9,7 +9,7 @@ use network::{
     paths_between,
 };
 use openflow::PortNo;
-use state::{Level, Op, Subject};
+use state::{Op, Subject};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -25,7 +25,7 @@ impl Operations {
         let mut hosts: Vec<&HostRecord> = directory.iter().collect();
         hosts.sort_unstable_by_key(|host| host.station);
         let (answered_by, applied) = self.progress();
-        let (policy, _) = self.policy();
+        let policy = self.policy();
         let routers = policy.routing.routers(&directory).map(|(route, host)| proto::Router {
             to: route.to.to_string(),
             via: route.hop_text(),
@@ -130,21 +130,14 @@ impl Operations {
 
     /// Returns the network as its switches see it now.
     pub(super) fn topology(&self) -> Topology {
-        self.policy().0.steer(self.cabling())
+        self.policy().steer(self.cabling())
     }
 
     /// Returns the same without the policy's choice of paths.
     pub(super) fn cabling(&self) -> Topology {
         let (links, paths) = self.links();
-        let (knows_segments, one_way) = self
-            .node
-            .consensus
-            .read(|state| (state.level() >= Level::SECOND, state.one_way_paths()));
-        if knows_segments {
-            Topology::avoiding(links, paths, &one_way)
-        } else {
-            Topology::new(links)
-        }
+        let one_way = self.node.consensus.read(|state| state.one_way_paths());
+        Topology::avoiding(links, paths, &one_way)
     }
 
     fn links(&self) -> (BTreeSet<Link>, BTreeSet<Link>) {

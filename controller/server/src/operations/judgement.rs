@@ -100,8 +100,6 @@ impl Operations {
             peer.standing(StandingRequest { node: me.0 }).await
         };
         let failure = |(id, answer): (NodeId, Result<StandingReply, Status>)| match answer {
-            // Release 0.1 does not say who answers.
-            Ok(StandingReply { answered_by: 0, .. }) => None,
             Ok(StandingReply { answered_by, belonging: Some(own), .. })
                 if (answered_by, own.cluster) == (id.0, cluster) =>
             {

@@ -10,7 +10,7 @@ use baton_proto::admin as proto;
 use migration::protocol::Probe;
 use migration::{AbortReason, Migration, MigrationId, MoveRequest, NodeId, Protocol, State};
 use openflow::Dpid;
-use state::{Done, Level, MAX_CANDIDATES, Op, Ownership, Refusal};
+use state::{Done, MAX_CANDIDATES, Op, Ownership, Refusal};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -133,10 +133,7 @@ impl Operations {
             self.catch_up().await?;
             self.lookup(keeps_rules).await?;
         }
-        // Below the fourth level, every source answers its backlog itself.
-        let finishes = call.request.finish_backlog
-            && self.node.consensus.read(Ownership::level) >= Level::FOURTH;
-        let open = if finishes { Op::OpenFinishing } else { Op::Open };
+        let open = if call.request.finish_backlog { Op::OpenFinishing } else { Op::Open };
         if call.request.dry_run {
             return self.plan(requested, requester.actor).await;
         }
@@ -206,9 +203,7 @@ impl Operations {
         // The log leaves a newer owner out by itself, so that a race begins as soon as a move to one node.
         let must_know_owner = |state: &Ownership| {
             let owner = state.switches().get(&requested.dpid).and_then(|switch| switch.owner);
-            request.dry_run
-                || state.level() < Level::FIFTH
-                || owner.is_some_and(|owner| requested.candidates.contains(&owner))
+            request.dry_run || owner.is_some_and(|owner| requested.candidates.contains(&owner))
         };
         if request.candidates.len() > 1 && self.node.consensus.read(must_know_owner) {
             // The local state may name a former owner.

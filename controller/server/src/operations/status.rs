@@ -199,7 +199,7 @@ fn shortened(conditions: Vec<Condition>) -> Vec<Condition> {
     kept
 }
 
-/// Returns a condition in the form that clients before 0.5 read.
+/// Returns a condition without its kind and severity.
 fn remedy(condition: &Condition) -> Remedy {
     Remedy { what: condition.what.clone(), next: condition.next.clone() }
 }

@@ -144,11 +144,10 @@ impl Operations {
         let run = async {
             let requester = self.requester(&call)?;
             let dpid: Dpid = parse(&call.request.dpid)?;
-            let op = Op::Forget { dpid, reason: requester.reason.clone() };
             if call.request.dry_run {
-                self.lookup(|state| state.check_level(&op).and_then(|()| state.check_forget(dpid)))
-                    .await?;
+                self.lookup(|state| state.check_forget(dpid)).await?;
             } else {
+                let op = Op::Forget { dpid, reason: requester.reason.clone() };
                 self.propose(requester, op).await?;
                 self.catch_up().await?;
             }

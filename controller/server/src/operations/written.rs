@@ -6,8 +6,8 @@ use baton_config::Named;
 use baton_proto::admin as proto;
 use network::declared::{NoSpec, PortNames, Spec, Written};
 use openflow::ofctl::Ports;
-use openflow::{Action, Dpid, Instruction, PortNo, TableId, Version};
-use state::{Declaration, Declarations, Level, ObjectKind, Refusal, Timeouts};
+use openflow::{Dpid, PortNo, TableId, Version};
+use state::{Declaration, Declarations, ObjectKind, Timeouts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tonic::Status;
@@ -24,7 +24,6 @@ pub(super) struct Changes {
 /// Reads the changes of one request.
 struct Reader {
     dpid: Dpid,
-    level: Level,
     /// The table of Baton's own flows.
     table: TableId,
     declared: Arc<Declarations>,
@@ -43,7 +42,6 @@ struct Reader {
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 enum Warning {
     TakesAll,
-    DoesNotExpire,
     UncheckedPorts,
     Cookie,
     TagWithTrunks,
@@ -63,11 +61,9 @@ impl Operations {
         dpid: Dpid,
         changes: Vec<proto::Declaration>,
     ) -> Result<Changes, Status> {
-        let (level, declared) =
-            self.node.consensus.read(|state| (state.level(), state.declared().get(&dpid).cloned()));
+        let declared = self.node.consensus.read(|state| state.declared().get(&dpid).cloned());
         let mut reader = Reader {
             dpid,
-            level,
             table: self.node.flow_tables.of(dpid),
             declared: declared.unwrap_or_default(),
             version: self.node.registry.session(dpid).map(|session| session.version),
@@ -118,16 +114,6 @@ impl Reader {
                 ))
             })?;
         }
-        if self.level < Level::THIRD && is_unknown_to_second_level(&written) {
-            let refusal = Refusal::NeedsLevel { needs: Level::THIRD, level: self.level };
-            return Err(Status::failed_precondition(format!("{object}: {refusal}")));
-        }
-        if self.level < Level::FOURTH
-            && (written.spec().continues() || kind == ObjectKind::Port && written.ports().len() > 0)
-        {
-            let refusal = Refusal::NeedsLevel { needs: Level::FOURTH, level: self.level };
-            return Err(Status::failed_precondition(format!("{object}: {refusal}")));
-        }
         if self.lacks_pipeline && written.spec().continues() {
             return Err(Status::failed_precondition(format!(
                 "{object}: continue needs Open vSwitch with OpenFlow 1.3 or later, and no guest"
@@ -136,13 +122,11 @@ impl Reader {
         if let Spec::Flow(flow) = written.spec() {
             let timeouts = Timeouts { idle_s: flow.idle_timeout, hard_s: flow.hard_timeout };
             let expires = !permanent && (timeouts.idle_s > 0 || timeouts.hard_s > 0);
-            let is_kept = self.level == Level::SECOND;
-            if expires && !is_kept {
+            if expires {
                 self.timeouts.insert(name.clone(), timeouts);
             } else {
                 self.timeouts.remove(&name);
             }
-            self.warn_if(expires && is_kept, Warning::DoesNotExpire, &object);
             self.warn_if(flow.cookie != 0, Warning::Cookie, &object);
             self.warn_if(written.spec().takes_all(self.table), Warning::TakesAll, &object);
         }
@@ -210,9 +194,6 @@ impl Warning {
                 "it takes every packet, so Baton's forwarding and its discovery of links and hosts stop at switch {switch}, and flows of a \
                  lower priority match nothing; delete the flow to end that"
             ),
-            Self::DoesNotExpire => "it comes back whenever its timeout ends, because some members run an older release; add it again after \
-                                    the upgrade"
-                .to_owned(),
             Self::UncheckedPorts => format!(
                 "its port names are not checked, because this node has no session with switch {switch}; it is installed once the switch \
                  has these ports"
@@ -225,30 +206,6 @@ impl Warning {
             Self::Cookie => "the declaration keeps its cookie, but the switch shows one of Baton's, which marks declared flows".to_owned(),
         }
     }
-}
-
-/// Returns whether release 0.2 cannot read the text: as the owner of the switch, it would not install the object.
-fn is_unknown_to_second_level(written: &Written) -> bool {
-    let is_new = match written.spec() {
-        Spec::Flow(flow) => {
-            let is_above_all = flow.table_id == TableId(0) && flow.priority > 0;
-            let goes_on = |instruction: &Instruction| match instruction {
-                Instruction::GotoTable(_) => true,
-                Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => {
-                    actions.iter().any(|action| {
-                        matches!(action, Action::Output { port: PortNo::CONTROLLER, .. })
-                    })
-                }
-                _ => false,
-            };
-            let takes_all =
-                flow.fields.fields().is_empty() && !flow.instructions.iter().any(goes_on);
-            flow.cookie != 0 || is_above_all && takes_all
-        }
-        Spec::Port(port) => port.mode.is_some(),
-        Spec::Group(_) | Spec::Meter(_) => false,
-    };
-    is_new || written.ports().len() > 0
 }
 
 /// Returns whether a declared flow keeps every packet of a switch from Baton, whose own flows are in `table`.

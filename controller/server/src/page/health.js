@@ -32,8 +32,7 @@ export function drawHealth(cluster) {
 }
 
 function drawProblems(status) {
-  // A node of an earlier release has only texts.
-  const conditions = status.conditions ?? status.problems.map((what) => ({ kind: "problem", what }));
+  const { conditions } = status;
   const rows = conditions.map(({ kind, severity, what, next }) => {
     // The time of an alarm is only in its own record.
     const alarm = status.alarms.find((alarm) => `${alarm.subject}: ${alarm.text}`.startsWith(what));

@@ -58,14 +58,11 @@ async fn a_fault_in_any_section_changes_nothing() {
 }
 
 #[tokio::test]
-async fn rules_are_flows_until_the_upgrade_to_level_3_ends() {
-    let bench = Bench::start().await;
-    bench.propose(Op::Raise(Level::SECOND)).await;
-    let error = apply(&bench, &format!("{FLOWS}expect:")).await.unwrap_err();
-    assert!(error.message().starts_with("the section expect cannot be used yet"), "{error}");
+async fn a_list_replaces_rules_that_are_stored_as_flows() {
+    let bench = Bench::with_switch().await;
+    let stored = "switches: {a: {flows: ['tcp,actions=drop', 'priority=59999,udp,actions=drop']}}";
     let rule = "flow priority=59999,udp";
-    assert_eq!(apply(&bench, FLOWS).await.unwrap().differences[0].added, [rule, "flow tcp"]);
-    bench.propose(Op::Raise(Level::THIRD)).await;
+    assert_eq!(apply(&bench, stored).await.unwrap().differences[0].added, [rule, "flow tcp"]);
     let upgraded = apply(&bench, FLOWS).await.unwrap().differences.remove(0);
     assert_eq!([upgraded.added, upgraded.removed], [["rule deny udp"], [rule]]);
 }
@@ -332,20 +329,4 @@ fn a_full_state_has_room_for_the_lock_alone() {
     assert!(accepts(Op::Raise(Level::FIFTH)) && accepts(set("baton-apply", "lock", "7")));
     assert!(accepts(set("a", "000", &value)), "the lock takes no room from a file");
     assert!(!accepts(set("a", "b", "1")) && !accepts(set("baton-apply", "lock", &value)));
-}
-
-#[tokio::test]
-async fn a_full_state_of_an_older_level_names_a_way_out_that_needs_no_lock() {
-    let bench = Bench::start().await;
-    bench.propose(Op::Raise(Level::FOURTH)).await;
-    let value = "1".repeat((16 << 10) - 4);
-    for key in 0..256 {
-        let write = write("a", &format!("{key:03}"), &value);
-        bench.propose(Op::SetApp { write, reason: String::new() }).await;
-    }
-    assert!(apply(&bench, FLOWS).await.unwrap_err().message().ends_with("baton app unset APP KEY"));
-    let unset =
-        proto::SetAppStateRequest { app: "a".into(), key: "000".into(), ..Default::default() };
-    bench.client().await.set_app_state(unset).await.unwrap();
-    apply(&bench, FLOWS).await.unwrap();
 }

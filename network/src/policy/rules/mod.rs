@@ -142,11 +142,6 @@ impl Rule {
     fn value_of(&self, key: &str) -> Option<&str> {
         parse::items(&self.text).into_iter().find(|(name, _)| name == key)?.1.pop()
     }
-
-    /// Returns whether it mirrors, or limits the rate.
-    pub fn has_effects(&self) -> bool {
-        Effects::read(&self.text).is_ok_and(|it| !it.is_empty())
-    }
 }
 
 impl RuleList {

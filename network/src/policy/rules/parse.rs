@@ -454,15 +454,6 @@ pub(super) fn boolean(text: &str) -> Option<bool> {
     }
 }
 
-/// Returns whether nodes of release 0.4 cannot read a text.
-pub(crate) fn needs_fifth_level(text: &str) -> bool {
-    items(text).iter().any(|(name, values)| match &**name {
-        "name" | "log" => true,
-        "vlan" | "in_port" => values.iter().any(|it| port_range(it).is_some()),
-        _ => false,
-    })
-}
-
 pub(super) fn in_port(text: &str) -> Result<PortName, NoRule> {
     let name = ofctl::unquoted(text).unwrap_or_else(|| text.to_owned());
     let is_name = name != text || name.starts_with(|it: char| it.is_ascii_alphabetic());

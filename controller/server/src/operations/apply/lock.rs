@@ -1,16 +1,15 @@
 //! The lock that lets one apply at a time change the cluster.
 //!
-//! It is a key in the state of applications, written with compare-and-set, so every release of level 3 can store it. The
-//! holder writes it again while it works. A key that stays the same for [`EXPIRY`] belongs to a node that has failed.
-//! From level 5 on, the log refuses the steps of a holder that has lost the lock ([`Fenced`]). The value names the holder's
-//! process, so the lock is then free as soon as the log knows that this process has ended.
+//! It is a key in the state of applications, written with compare-and-set. The holder writes it again while it works. A key
+//! that stays the same for [`EXPIRY`] belongs to a node that has failed. The log refuses the steps of a holder that has lost the
+//! lock ([`Fenced`]). The value names the holder's process, so the lock is free as soon as the log knows that this process has ended.
 
 use super::POLL_INTERVAL;
 use crate::operations::Operations;
-use baton_node::cluster::proposal::{Requester, unavailable};
+use baton_node::cluster::proposal::{Requester, refused, unavailable};
 use baton_pki::utc::unix_ms;
 use migration::NodeId;
-use state::{AppWrite, Command, Done, Fenced, Level, Op, Ownership, Refusal};
+use state::{AppWrite, Command, Done, Fenced, Op, Ownership, Refusal};
 use std::error::Error;
 use std::sync::Weak;
 use std::time::Duration;
@@ -94,7 +93,6 @@ impl<'a> Lock<'a> {
 
     fn has_fence(&self) -> bool {
         self.seen.revision > 0
-            && self.operations.node.consensus.read(Ownership::level) >= Level::FIFTH
     }
 
     fn is_abandoned(&self, token: &str) -> bool {
@@ -130,15 +128,7 @@ impl<'a> Lock<'a> {
                 }
                 Ok(is_held)
             }
-            // Below level 3, the log has no place for a lock.
-            Err(Refusal::NeedsLevel { .. }) => {
-                self.seen.since = Instant::now();
-                Ok(true)
-            }
-            Err(refusal) => Err(Status::failed_precondition(format!(
-                "its lock has no room until the upgrade is finished: {refusal}; next: finish the upgrade, or find a key with \
-                 baton app state APP, and delete it with baton app unset APP KEY"
-            ))),
+            Err(refusal) => Err(refused(&refusal)),
         }
     }
 
@@ -156,9 +146,6 @@ impl<'a> Lock<'a> {
         let (app, key, expects) = (APP.to_owned(), KEY.to_owned(), Some(self.seen.revision));
         let op = Op::SetApp { write: AppWrite { app, key, value, expects }, reason: String::new() };
         let consensus = &self.operations.node.consensus;
-        if let Err(refusal) = consensus.read(|state| state.check_level(&op)) {
-            return Ok(Err(refusal));
-        }
         // Without an origin, the audit trail has no record of it.
         let command = Command { actor: APP.to_owned(), at_ms: unix_ms(), origin: None, op };
         let mut reply = consensus.propose(command.clone()).await;

@@ -14,12 +14,11 @@ use baton_config::Named;
 use baton_node::cluster::proposal::refused;
 use baton_proto::MAX_REPLY;
 use baton_proto::admin::{ApplyReply, Bond, Difference, SetPlacementReply};
-use network::Mode;
 use network::entries::Entries;
 use network::rules::RuleList;
 use openflow::Dpid;
 use serde_json::Value;
-use state::{AppWrite, Command, Level, ObjectKind, Op, Ownership, service_actor};
+use state::{AppWrite, Command, ObjectKind, Op, Ownership, service_actor};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tonic::Status;
@@ -126,12 +125,8 @@ impl Plan {
         Ok(())
     }
 
-    /// Returns the changes of a switch's objects, if it has any. Below level 3, its rules are flows among them.
-    fn compare_switch(
-        &mut self,
-        dpid: Dpid,
-        mut wanted: Desired,
-    ) -> Result<Option<Changes>, Status> {
+    /// Returns the changes of a switch's objects, if it has any.
+    fn compare_switch(&mut self, dpid: Dpid, wanted: Desired) -> Result<Option<Changes>, Status> {
         let job = Arc::clone(&self.job);
         let declared = self.before.declared().get(&dpid).cloned().unwrap_or_default();
         let mut known: Vec<_> =
@@ -146,18 +141,12 @@ impl Plan {
                 || wanted.contains_key(&(ObjectKind::Port, it.name.clone()))
         });
         let table = job.operations.node.flow_tables.of(dpid).0.into();
-        let (rules, mut replaced) = (job.file.list_of(dpid), BTreeSet::new());
-        if let Some(rules) = rules {
-            replaced = rule_flows::left_by_rules(&known, table);
-            if !self.has_policy() {
-                let added = rule_flows::add(rules, table, &mut wanted);
-                let what = format!("switch {}", Named(dpid));
-                added.map_err(Status::invalid_argument).map_err(failed(&what))?;
-            }
-        }
+        let rules = job.file.list_of(dpid);
+        let mut replaced =
+            rules.map(|_| rule_flows::left_by_rules(&known, table)).unwrap_or_default();
         // Without this flow, and without one that the node adds for a list, forwarding would stop.
-        let has_successor = self.has_policy() && rules.is_some_and(|it| !it.rules.is_empty())
-            || !list_of(&self.before, dpid).is_empty();
+        let has_successor =
+            rules.is_some_and(|it| !it.rules.is_empty()) || !list_of(&self.before, dpid).is_empty();
         match rule_flows::default_flow(&known, table)
             .filter(|name| !wanted.contains_key(&(ObjectKind::Flow, name.clone())))
         {
@@ -202,14 +191,6 @@ impl Plan {
     fn add_policy(&mut self) -> Result<(), Status> {
         let (job, what) = (Arc::clone(&self.job), "the change was not made");
         let file = &job.file;
-        if !self.has_policy() {
-            let mode = (file.policy.forwarding == Mode::Switched.name()).then_some("forwarding");
-            let Some(section) = file.replaces.first().map(String::as_str).or(mode) else {
-                return Ok(());
-            };
-            let why = Status::failed_precondition(rule_flows::AFTER_UPGRADE);
-            return Err(failed(&format!("the section {section} cannot be used yet"))(why));
-        }
         let (before, mut policy) = (Arc::clone(self.before.policy()), file.policy.clone());
         policy.bonds.extend(
             file.switches
@@ -353,10 +334,6 @@ impl Plan {
 
     fn report(&mut self, section: &str, difference: Difference) {
         self.reply.differences.push(Difference { section: section.to_owned(), ..difference });
-    }
-
-    fn has_policy(&self) -> bool {
-        self.before.level() >= Level::THIRD
     }
 }
 

@@ -1,7 +1,6 @@
-//! Access rules as declared flows of table 0, which is how a cluster below level 3 keeps them, and back.
+//! Recognises the access rules that release 0.2 stored as declared flows of table 0.
 
-use super::{Desired, Entry};
-use baton_proto::admin::{Declared, RuleList};
+use baton_proto::admin::Declared;
 use network::declared::{NoSpec, Written};
 use network::rules::MAX_RULES;
 use state::ObjectKind;
@@ -12,42 +11,6 @@ type Rule = (String, bool);
 
 /// The priority above that of the first rule.
 const FIRST_RULE: u16 = 60_000;
-pub(crate) const AFTER_UPGRADE: &str =
-    "some members run an older release; next: finish the upgrade, see baton node list";
-
-/// Adds the flows of a list to a switch's objects; Baton's own flows are in `table`.
-pub(crate) fn add(list: &RuleList, table: u32, objects: &mut Desired) -> Result<(), String> {
-    if list.default_deny || list.rules.iter().any(|rule| rule.stateful) {
-        return Err(format!("`default` and `stateful` cannot be used yet: {AFTER_UPGRADE}"));
-    }
-    let read = |rule: &baton_proto::admin::Rule| {
-        let fields = Written::read_match(&rule.packets).ok();
-        // `ovs-ofctl` reads `tcp=22` as `tcp`.
-        let has_ports = ["tcp=", "udp=", "sctp="]
-            .iter()
-            .any(|it| rule.packets.to_ascii_lowercase().contains(it));
-        let fields = fields.filter(|_| !has_ports).ok_or_else(|| {
-            format!("rules: {:?} must be a plain match for now: {AFTER_UPGRADE}", rule.packets)
-        })?;
-        Ok((fields, rule.verdict == "allow"))
-    };
-    let rules: Vec<Rule> = list.rules.iter().map(read).collect::<Result<_, String>>()?;
-    if rules.is_empty() {
-        return Ok(());
-    }
-    if table == 0 && rules.iter().any(|(_, allows)| *allows) {
-        return Err(format!(
-            "rules: `allow` needs `table = 1` in the section [openflow] of every node for now: {AFTER_UPGRADE}"
-        ));
-    }
-    for flow in flows(&rules, table).map_err(|error| error.to_string())? {
-        let name = flow.usual_name();
-        if objects.insert((ObjectKind::Flow, name.clone()), Entry::plain(flow.text())).is_some() {
-            return Err(format!("rules: flow {name:?} has the same match and priority as a rule"));
-        }
-    }
-    Ok(())
-}
 
 /// Returns the names of all flows that lists of rules have left among these objects, edited lists included.
 pub(crate) fn left_by_rules(objects: &[Declared], table: u32) -> BTreeSet<String> {
@@ -56,11 +19,6 @@ pub(crate) fn left_by_rules(objects: &[Declared], table: u32) -> BTreeSet<String
         |priority| Some(rules_at(&texts, priority, table)).filter(|rules| !rules.is_empty());
     let rules = (0..FIRST_RULE).rev().take(MAX_RULES).map_while(of_priority).flatten();
     rules.map(|(_, name)| name).collect()
-}
-
-/// Returns whether this is the flow that a client of release 0.2 declares for the first rule of a list.
-pub(crate) fn is_first_rule(name: &str, spec: &str, table: u32) -> bool {
-    !rules_at(&BTreeMap::from([(name, spec)]), FIRST_RULE - 1, table).is_empty()
 }
 
 /// Returns the name of the flow that leads from table 0 to Baton's own flows, if it is declared.

@@ -114,32 +114,23 @@ rules:
 }
 
 #[test]
-fn below_level_three_rules_become_ordered_flows_which_are_found_again() {
-    let texts = |rules: &str, table| {
-        let (file, mut texts) = (
-            super::parse(&format!("switches: {{s1: {{rules: {rules}}}}}")).unwrap(),
-            Desired::new(),
-        );
-        rule_flows::add(&file.policy.lists[0], table, &mut texts).map(|()| texts)
-    };
-    let list = "[{allow: 'tcp,nw_src=10.0.0.5'}, {deny: tcp}]";
-    let mut all = texts(list, 1).unwrap();
-    let expected = [
+fn rules_that_are_stored_as_flows_are_found() {
+    // The last flow is left of a list that was edited.
+    let flows = [
         "priority=0 actions=goto_table:1",
         "priority=59998,tcp actions=drop",
         "priority=59999,tcp,nw_src=10.0.0.5 actions=goto_table:1",
+        "priority=59999,udp actions=drop",
     ];
-    assert_eq!(all.values().map(|it| &it.text).collect::<Vec<_>>(), expected);
-    assert!(texts(list, 0).unwrap_err().contains("table = 1"));
-    assert!(texts("[{deny: {tcp: 22}}]", 0).unwrap_err().contains("older release"));
-    all.extend(texts("[{deny: udp}]", 1).unwrap());
-    let object = |((_, name), Entry { text: spec, .. })| Declared {
+    let object = |spec: &str| Declared {
         kind: "flow".to_owned(),
-        name,
-        spec,
+        name: spec.split(' ').next().unwrap().to_owned(),
+        spec: spec.to_owned(),
         ..Declared::default()
     };
-    let objects: Vec<_> = all.into_iter().map(object).collect();
+    let objects = flows.map(object);
+    let rules = [("tcp,nw_src=10.0.0.5".to_owned(), true), ("tcp".to_owned(), false)];
+    assert_eq!(rules_among(&objects[..3], 1).0, rules);
     assert_eq!(rule_flows::left_by_rules(&objects, 1).len(), 3);
     assert_eq!(rule_flows::default_flow(&objects, 1).unwrap(), "priority=0");
 }

@@ -22,7 +22,7 @@ impl Operations {
         request: proto::ListRulesRequest,
     ) -> Result<proto::ListRulesReply, Status> {
         self.catch_up_if(request.linearizable).await?;
-        let ((policy, _), wanted) =
+        let (policy, wanted) =
             (self.policy(), request.dpid.as_deref().map(parse::<Dpid>).transpose()?);
         let known =
             self.node.consensus.read(|state| Vec::from_iter(state.switches().keys().copied()));

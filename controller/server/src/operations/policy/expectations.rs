@@ -48,7 +48,7 @@ impl Operations {
         loop {
             sleep(WATCH_EVERY).await;
             let is_due =
-                node.consensus.leader().borrow().is_me && !self.policy().0.expectations.is_empty();
+                node.consensus.leader().borrow().is_me && !self.policy().expectations.is_empty();
             let inputs = is_due.then(|| {
                 (
                     node.consensus.read(Intent::of),

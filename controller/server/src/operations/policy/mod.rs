@@ -19,7 +19,7 @@ use baton_transport::memory::Reservation;
 use network::rules::RuleList;
 use network::{NoPolicy, Policy, PolicyChange};
 use openflow::Dpid;
-use state::{Done, Level, Op, Refusal};
+use state::{Done, Op, Refusal};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tonic::Status;
@@ -34,14 +34,13 @@ impl Operations {
         request: proto::ShowPolicyRequest,
     ) -> Result<proto::ShowPolicyReply, Status> {
         self.catch_up_if(request.linearizable).await?;
-        let ((policy, level), (answered_by, applied)) = (self.policy(), self.progress());
-        let (revision, needs_upgrade) = (policy.revision, level < Level::THIRD);
+        let (policy, (answered_by, applied)) = (self.policy(), self.progress());
         Ok(proto::ShowPolicyReply {
             answered_by,
             applied,
-            revision,
+            revision: policy.revision,
             policy: Some(wire::policy_of(&policy)),
-            needs_upgrade,
+            needs_upgrade: false,
         })
     }
 
@@ -54,8 +53,8 @@ impl Operations {
         self.audited(&call, self.change_policy(&call, is_tenant)).await
     }
 
-    pub(super) fn policy(&self) -> (Arc<Policy>, Level) {
-        self.node.consensus.read(|state| (Arc::clone(state.policy()), state.level()))
+    pub(super) fn policy(&self) -> Arc<Policy> {
+        self.node.consensus.read(|state| Arc::clone(state.policy()))
     }
 
     async fn change_policy(
@@ -65,11 +64,8 @@ impl Operations {
     ) -> Result<proto::SetPolicyReply, Status> {
         let (requester, request) = (self.requester(call)?, call.request.clone());
         self.catch_up().await?;
-        let (before, level) = self.policy();
+        let before = self.policy();
         let change = read_change(&request.policy.unwrap_or_default(), &request.replaces, &before)?;
-        if level < Level::THIRD {
-            return Err(refused(&Refusal::NeedsLevel { needs: Level::THIRD, level }));
-        }
         if let Some(asked) = request.expects.filter(|asked| *asked != before.revision) {
             return Err(refused(&Refusal::PolicyChanged { now: before.revision, asked }));
         }
@@ -123,13 +119,6 @@ impl Operations {
             }
             _ => Status::invalid_argument(why.to_string()),
         })?;
-        let (_, level) = self.policy();
-        if level < Level::FIFTH && after.needs_fifth_level() {
-            return Err(refused(&Refusal::NeedsLevel { needs: Level::FIFTH, level }));
-        }
-        if level < Level::FOURTH && after.needs_fourth_level() {
-            return Err(refused(&Refusal::NeedsLevel { needs: Level::FOURTH, level }));
-        }
         let (revision, changed) = (before.revision, differences(before, &after, &listed));
         let mut reply = proto::SetPolicyReply { revision, changed, ..Default::default() };
         self.check_lists(&after, &listed, declared, &mut reply.warnings)?;
@@ -139,7 +128,7 @@ impl Operations {
         let (named, more) = reply.changed.split_at(reply.changed.len().min(MAX_NAMED));
         let mut summary = named.join(", ");
         summary.extend((!more.is_empty()).then(|| format!(" and {} more", more.len())));
-        let change = if level >= Level::FIFTH { &before.number(change.clone()) } else { change };
+        let change = &before.number(change.clone());
         Ok((Op::set_policy(change, self.upload_id(), revision, summary, reason.to_owned()), reply))
     }
 }

@@ -95,7 +95,7 @@ impl Operations {
     }
 
     fn at_gateway(&self, packet: &Packet) -> String {
-        let (policy, _) = self.policy();
+        let policy = self.policy();
         let Some(target) = destination(packet) else {
             return "Baton drops it: the gateway routes only IP".to_owned();
         };

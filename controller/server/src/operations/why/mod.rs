@@ -80,10 +80,8 @@ impl Operations {
         if let Some(last) =
             decisions.iter().position(|it| !it.stage.is_empty() && it.rule.contains(" (deny "))
         {
-            let (tallies, flow) = (
-                Tallies::of(&self.policy().0, dpid),
-                traced.steps.last().and_then(|step| step.flow),
-            );
+            let (tallies, flow) =
+                (Tallies::of(&self.policy(), dpid), traced.steps.last().and_then(|step| step.flow));
             tally = decisions.pop_if(|_| {
                 tallies.zip(flow).is_some_and(|(it, flow)| it.counted_by(&flows[flow]).is_some())
             });
@@ -174,7 +172,7 @@ impl Operations {
 
     /// Returns the matching flow of each table, with its rule or with who declared it.
     fn decisions(&self, dpid: Dpid, steps: &[Step], flows: &[FlowStats]) -> Vec<proto::Decision> {
-        let (policy, _) = self.policy();
+        let policy = self.policy();
         let rules: Vec<_> =
             policy.list_of(dpid).iter().flat_map(|assigned| assigned.list.with_default()).collect();
         let (rule_of, owners) = (self.rule_finder(dpid, &policy), self.owners());

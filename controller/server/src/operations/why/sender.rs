@@ -35,7 +35,7 @@ impl Operations {
             .or(tag_of(packet))
             .unwrap_or(0);
         if let (None, Some(target)) = (packet.get(key::ETH_DST), destination(packet)) {
-            let (policy, _) = self.policy();
+            let policy = self.policy();
             let gateways = policy.routing.in_vlan(vlan);
             let is_on_link = gateways
                 .iter()
