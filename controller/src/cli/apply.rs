@@ -2,10 +2,9 @@
 
 use super::args::{Apply, ChangeOptions, Common};
 use super::exit::{Exit, Failure};
-use super::{actor, out, reach_with_status, request_within};
+use super::{actor, connect, out, request_within};
 use baton_proto::APPLY_FAILURE;
 use baton_proto::admin::{AccessChange, ApplyRequest, Difference, GroupMove};
-use baton_proto::client::{Client, client};
 use baton_server::file::limits;
 use std::io::{self, Read};
 use std::path::Path;
@@ -42,26 +41,6 @@ pub(super) fn read(path: &Path) -> Result<String, String> {
     };
     limits::check_length(length.map_err(|error| error.to_string())?)?;
     baton_config::text::decode(&bytes)
-}
-
-/// Connects to a node that can apply files. During an upgrade, only some can.
-async fn connect(common: &Common) -> Result<Client, Failure> {
-    let (channel, status) = reach_with_status(common).await?;
-    if status.serves_apply {
-        return Ok(client(channel));
-    }
-    for address in &common.admin {
-        let one = Common { admin: vec![address.clone()], ..common.clone() };
-        if let Ok((channel, status)) = reach_with_status(&one).await
-            && status.serves_apply
-        {
-            return Ok(client(channel));
-        }
-    }
-    let why = "the nodes that answered run an older release, which cannot do this";
-    Err(Failure::new(Exit::Failed, "the file was not applied", why)
-        .hint("nothing has changed")
-        .hint("next: name an upgraded node with --admin, or use the baton of their release; see baton node list"))
 }
 
 /// Returns the failure for an error of the method `Apply`, as `admin.proto` describes it.

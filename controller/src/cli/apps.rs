@@ -10,7 +10,6 @@ use baton_proto::admin::{
 use baton_proto::client::Client;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use tonic::Code;
 
 pub(super) async fn execute(
     mut client: Client,
@@ -112,12 +111,8 @@ pub(super) async fn configs(
 }
 
 async fn list(client: &mut Client, common: &Common) -> Result<ListAppsReply, Failure> {
-    match client.list_apps(request(common, ListAppsRequest {})).await {
-        // Releases before 0.3 run none.
-        Err(status) if status.code() == Code::Unimplemented => Ok(ListAppsReply::default()),
-        Err(status) => Err(Failure::from_status("the applications could not be listed", &status)),
-        Ok(reply) => Ok(reply.into_inner()),
-    }
+    let failed = |status| Failure::from_status("the applications could not be listed", &status);
+    Ok(client.list_apps(request(common, ListAppsRequest {})).await.map_err(failed)?.into_inner())
 }
 
 async fn set(

@@ -7,7 +7,7 @@ use tokio::time::{sleep, timeout};
 use tokio_stream::StreamExt;
 use tonic::Streaming;
 
-/// Changes of the cluster, as one node applies them; nothing from a node of an older release.
+/// Changes of the cluster, as one node applies them; nothing once the subscription has failed.
 #[derive(Debug)]
 pub(super) struct Changes(Option<Streaming<WatchReply>>);
 

@@ -2,9 +2,9 @@
 
 use super::args::{ChangeOptions, Common, Connect, ConnectionVerb, View};
 use super::declared::outcome;
-use super::exit::{Exit, Failure};
+use super::exit::Failure;
 use super::out::{self, or_dash};
-use super::{actor, hosts, policy, read_failure, request, table_request};
+use super::{actor, hosts, read_failure, request, table_request};
 use baton_proto::admin::{
     ConnectHostsReply, ConnectHostsRequest, Connection, ConnectionChange, ListConnectionsReply,
     ListConnectionsRequest,
@@ -50,17 +50,6 @@ async fn change(
     changes: Vec<ConnectionChange>,
     options: &ChangeOptions,
 ) -> Result<ConnectHostsReply, Failure> {
-    // An older node would ignore the field.
-    if changes.iter().any(|it| it.protect)
-        && policy::show(client, common, View::default()).await?.is_none()
-    {
-        let failure = Failure::new(
-            Exit::Refused,
-            "connections cannot be protected yet",
-            "some members run an older release",
-        );
-        return Err(failure.hint("nothing has changed"));
-    }
     let ChangeOptions { reason, dry_run } = options.clone();
     let asked = request(common, ConnectHostsRequest { changes, actor: actor(), reason, dry_run });
     let failed = |status| {

@@ -7,13 +7,13 @@ use super::{actor, read_failure, request, table_request};
 use baton_pki::utc::unix_ms;
 use baton_proto::admin::{
     Declaration, DeclareReply, DeclareRequest, Declared, DumpSwitchReply, DumpSwitchRequest,
-    ListDeclaredReply, ListDeclaredRequest, ListSwitchesRequest, StatusRequest,
+    ListDeclaredReply, ListDeclaredRequest, ListSwitchesRequest,
 };
 use baton_proto::client::Client;
 use network::declared::Written;
 use prost::Message;
 use serde::Serialize;
-use state::{Level, ObjectKind, service_actor};
+use state::{ObjectKind, service_actor};
 use std::borrow::Cow;
 
 /// An object with its switch, for CSV.
@@ -226,17 +226,6 @@ async fn add_services(
     parts: &mut Vec<ListDeclaredReply>,
 ) -> Result<Vec<String>, Failure> {
     let failed = |status| Failure::from_status("the flows of services could not be read", &status);
-    let status = client.status(request(common, StatusRequest::default())).await;
-    let status = status.map_err(failed)?.into_inner();
-    // Below level 4 these flows are declared, and from release 0.5 on a dump names their entries.
-    let node = status.nodes.iter().find(|node| node.id == status.answered_by);
-    if status.level == Level::FOURTH.0 && node.is_some_and(|node| node.supports == status.level) {
-        out::notice(format_args!(
-            "warning: node {} runs release 0.4, which cannot list the flows of services; see baton switch dump",
-            status.answered_by
-        ));
-        return Ok(Vec::new());
-    }
     let all = client.list_switches(request(common, ListSwitchesRequest::default())).await;
     let mut switches = all.map_err(failed)?.into_inner().switches;
     switches.retain(|switch| only.as_ref().is_none_or(|only| *only == switch.dpid));

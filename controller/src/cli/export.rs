@@ -36,8 +36,7 @@ type Objects = BTreeMap<String, Value>;
 
 pub(super) async fn export(mut client: Client, common: &Common, view: View) -> Result<(), Failure> {
     let switches = list(&mut client, common, None, None, view, false).await?;
-    let policy = policy::show(&mut client, common, view).await?.filter(|it| !it.needs_upgrade);
-    let policy = policy.and_then(|it| it.policy).unwrap_or_default();
+    let policy = policy::show(&mut client, common, view).await?;
     let mut switches: BTreeMap<_, _> =
         switches.into_iter().map(|switch| (out::short(&switch.dpid), objects(switch))).collect();
     for (dpid, list) in

@@ -14,7 +14,6 @@ mod bridge_names;
 mod changes;
 mod chart;
 mod completion;
-mod conditions;
 mod config;
 mod connection;
 mod context;
@@ -66,7 +65,6 @@ use crate::Builder;
 use crate::decode::decode_lines;
 use args::{BalanceVerb, Common, HostVerb, LinkVerb, MigrationVerb, ScheduleVerb, Verb, View};
 use baton_pki::tls::ClientMaterial;
-use baton_proto::admin::StatusReply;
 use baton_proto::client;
 use baton_proto::client::{Client, ConnectError, Unreachable};
 use clap::FromArgMatches;
@@ -209,11 +207,6 @@ async fn connect(common: &Common) -> Result<Client, Failure> {
 
 /// Connects as [`connect`] does, for other requests than those of gRPC.
 async fn reach(common: &Common) -> Result<Channel, Failure> {
-    reach_with_status(common).await.map(|(channel, _)| channel)
-}
-
-/// Does the same, and returns the node's brief status too.
-async fn reach_with_status(common: &Common) -> Result<(Channel, StatusReply), Failure> {
     let (admin, tls) = endpoints(common)?;
     // Each address needs time for three round trips.
     let least = client::PROBE_TIMEOUT / 2 * admin.len() as u32;
@@ -223,7 +216,7 @@ async fn reach_with_status(common: &Common) -> Result<(Channel, StatusReply), Fa
     common
         .allowance
         .get_or_init(|| status.timing.as_ref().map(timing::allowance).unwrap_or_default());
-    Ok((channel, status))
+    Ok(channel)
 }
 
 /// Returns the admin addresses and the TLS settings.

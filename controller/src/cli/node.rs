@@ -180,11 +180,6 @@ async fn remove(mut client: Client, common: &Common, args: &NodeRemove) -> Resul
     let answer = client.remove_node(request_within(limit, message)).await;
     let what = format!("node {node} was not removed");
     let reply = answer.map_err(|status| membership(node.id, what, &status))?.into_inner();
-    if reply.block_name != block_name {
-        let why = "the release of the answering node only removes nodes";
-        return Err(Failure::new(Exit::Failed, "no name was blocked or freed", why)
-            .hint("finish the upgrade: baton upgrade check"));
-    }
     let (would, remain) = if args.dry_run { ("could be", "would") } else { ("is", "") };
     out::show(common.output, &reply, |reply| {
         format!(
@@ -273,9 +268,7 @@ pub(super) fn table(nodes: &[Node], format: Format) -> String {
 }
 
 fn votes(node: &Node) -> String {
-    // Older releases do not say: there, every follower votes.
-    let votes = node.voter.unwrap_or_else(|| ["leader", "follower"].contains(&&*node.raft));
-    if votes { "yes" } else { "no" }.to_owned()
+    if node.voter() { "yes" } else { "no" }.to_owned()
 }
 
 /// Returns a node's state, and the progress of its drain.

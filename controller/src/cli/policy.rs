@@ -5,14 +5,13 @@ use super::exit::{Exit, Failure};
 use super::out::{self, or_dash};
 use super::{actor, declared, read_failure, request, table_request};
 use baton_proto::admin::{
-    CountedRule, ListRulesRequest, Policy, Rule, SetPolicyReply, SetPolicyRequest, ShowPolicyReply,
+    CountedRule, ListRulesRequest, Policy, Rule, SetPolicyReply, SetPolicyRequest,
     ShowPolicyRequest,
 };
 use baton_proto::client::Client;
 use baton_server::file::rules_among;
 use serde_json::json;
 use state::ObjectKind;
-use tonic::Code;
 
 /// Shows the forwarding mode, or changes it.
 pub(super) async fn forwarding(
@@ -22,8 +21,7 @@ pub(super) async fn forwarding(
 ) -> Result<(), Failure> {
     let ChangeOptions { reason, dry_run } = args.options;
     let Some(mode) = args.mode else {
-        let known = show(&mut client, common, View::default()).await?.and_then(|it| it.policy);
-        let mode = known.map_or_else(|| network::Mode::Reactive.to_string(), |it| it.forwarding);
+        let mode = show(&mut client, common, View::default()).await?.forwarding;
         if mode.is_empty() {
             return Err(Failure::new(
                 Exit::NotAuthorised,
@@ -89,23 +87,15 @@ fn describe_rule(rule: &Rule) -> String {
     format!("{} {}{}", rule.verdict, rule.packets, if rule.stateful { " (stateful)" } else { "" })
 }
 
-/// Returns the policy; `None` from a node of a release that has none.
+/// Returns the policy.
 pub(super) async fn show(
     client: &mut Client,
     common: &Common,
     view: View,
-) -> Result<Option<ShowPolicyReply>, Failure> {
-    match client
-        .show_policy(request(common, ShowPolicyRequest { linearizable: view.is_linearizable() }))
-        .await
-    {
-        Ok(reply) => Ok(Some(reply.into_inner())),
-        // Such a node refuses a method that it does not know to all but admins.
-        Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {
-            Ok(None)
-        }
-        Err(status) => Err(read_failure("the policy could not be read", view, &status)),
-    }
+) -> Result<Policy, Failure> {
+    let asked = request(common, ShowPolicyRequest { linearizable: view.is_linearizable() });
+    let failed = |status| read_failure("the policy could not be read", view, &status);
+    Ok(client.show_policy(asked).await.map_err(failed)?.into_inner().policy.unwrap_or_default())
 }
 
 /// Asks for a change of the policy, and prints its warnings.

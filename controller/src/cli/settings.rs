@@ -73,10 +73,8 @@ fn describe(settings: &Settings) -> String {
     let switches: String = switches
         .map(|it| format!("          {} at switch {}\n", it.delivery, out::named(&it.dpid)))
         .collect();
-    // An older node does not say it.
-    let standbys = if settings.standbys.is_empty() { "all" } else { &settings.standbys };
     format!(
-        "protocol  {}\ndelivery  {}\n{switches}standbys  {standbys}\n",
-        settings.protocol, settings.delivery
+        "protocol  {}\ndelivery  {}\n{switches}standbys  {}\n",
+        settings.protocol, settings.delivery, settings.standbys
     )
 }

@@ -4,10 +4,10 @@ use super::args::Common;
 use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::out::{self, Colour, Format, or_dash};
-use super::{conditions, connect, guests, migration, node, request};
+use super::{connect, guests, migration, node, request};
 use baton_metrics::health::Verdict;
 use baton_metrics::health::conditions::WARNING;
-use baton_proto::admin::{Node, NodeDemand, StatusReply, StatusRequest, Tolerance};
+use baton_proto::admin::{NodeDemand, StatusReply, StatusRequest, Tolerance};
 use baton_proto::client::Client;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -61,25 +61,23 @@ pub(super) async fn ask_newest(
     let first = ask(client, common, StatusRequest::default()).await?;
     let answering = first.nodes.iter().find(|node| node.id == first.answered_by);
     let supported = answering.map_or(0, |node| node.supports);
-    // Release 0.1 does not tell what the others support.
-    let may_be_newer = |it: &&Node| it.supports > supported || supported == 0;
     let others = first.nodes.iter().filter(|it| node::is_up(it) && it.id != first.answered_by);
     let mut newest = None;
-    for node in others.filter(may_be_newer) {
+    for node in others.filter(|node| node.supports > supported) {
         let common = Common { admin: vec![node.admin.clone()], ..common.clone() };
         let asked =
             async { ask(&mut connect(&common).await?, &common, StatusRequest::default()).await };
         let Ok(Ok(status)) = timeout(OTHER_NODE_TIMEOUT, asked).await else { continue };
         // Each upgraded node knows best whether its own switches are back.
         let is_better = newest.is_none() || status.nodes.iter().any(|it| it.awaited > 0);
-        if status.answered_by == node.id && status.level > 0 && is_better {
+        if status.answered_by == node.id && is_better {
             newest = Some(status);
         }
     }
     Ok(newest.unwrap_or(first))
 }
 
-/// Has the node that gave `status` try a commit, and returns what went wrong. Releases before 0.4 try none.
+/// Has the node that gave `status` try a commit, and returns what went wrong.
 pub(super) async fn try_commit(
     client: &mut Client,
     common: &Common,
@@ -109,7 +107,7 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
         or_dash(reply.leader.map(|leader| format!("node {leader}"))),
         reply.term,
         reply.applied,
-        reply.level.max(1),
+        reply.level,
         reply.answered_by,
     );
     if !reply.digest.is_empty() {
@@ -120,9 +118,7 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
         text += &format!("survives {failures} more failure{plural}   intended {intended}\n");
     }
     // Warnings are among the notes.
-    for condition in
-        conditions::listed(reply).iter().filter(|condition| condition.severity != WARNING)
-    {
+    for condition in reply.conditions.iter().filter(|condition| condition.severity != WARNING) {
         text += &format!("! {}\n    next: {}\n", condition.what, condition.next);
     }
     for note in &reply.notes {

@@ -26,7 +26,6 @@ struct Page {
     migrations: Vec<Migration>,
     /// Nodes that are up and report no load.
     silent: Vec<u64>,
-    /// 0 from releases before 0.4.
     nodes_needed: u32,
 }
 

@@ -1,6 +1,4 @@
 //! `baton upgrade`: checks whether the next node can be upgraded now.
-//!
-//! It uses only requests that release 0.1 also answers, so it works from the first node to the last.
 
 use super::args::{Common, UpgradeVerb};
 use super::exit::{Exit, Failure};
@@ -121,7 +119,7 @@ impl Check {
             ready: reasons.is_empty(),
             reasons,
             warnings,
-            level: status.level.max(1),
+            level: status.level,
             order: order.into_iter().map(release).collect(),
         }
     }

@@ -1,6 +1,5 @@
 //! What is wrong with a cluster, judged by what its nodes answer.
 
-use crate::cli::conditions::listed;
 use crate::cli::exit::{Exit, Failure};
 use baton_metrics::health::{EMPTY_DISK, conditions};
 use baton_proto::admin::{Condition, StatusReply};
@@ -40,10 +39,10 @@ pub(super) struct Answer {
 pub(super) struct Skew(pub(super) i64);
 
 impl Skew {
-    /// Compares a node's time with the times of request and reply; 0 if the node reports none.
+    /// Compares a node's time with the times of request and reply.
     pub(super) fn of(at_ms: u64, sent_ms: u64, received_ms: u64) -> Self {
         let ahead = at_ms.saturating_sub(received_ms);
-        let behind = if at_ms == 0 { 0 } else { sent_ms.saturating_sub(at_ms) };
+        let behind = sent_ms.saturating_sub(at_ms);
         let signed = |ms| i64::try_from(ms).unwrap_or(i64::MAX);
         Self(signed(ahead) - signed(behind))
     }
@@ -55,7 +54,7 @@ impl Skew {
 
 /// Returns all findings, the worst first.
 pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> {
-    let mut findings: Vec<_> = listed(status).into_iter().map(Finding::from).collect();
+    let mut findings: Vec<_> = status.conditions.iter().cloned().map(Finding::from).collect();
     for Answer { node, address, answer } in answers {
         match answer {
             Ok((seen, _)) if seen.answered_by != *node => findings.push(Finding::new(
@@ -67,9 +66,9 @@ pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> 
             Ok((seen, _)) => {
                 // Its view of other problems may be out of date.
                 let starts = [format!("node {node} is "), format!("node {node} knows "), format!("node {node}: "), "no answer from ".to_owned()];
-                let own = |condition: &Condition| starts.iter().any(|start| condition.what.starts_with(start));
-                findings.extend(listed(seen).into_iter().filter(own).map(Finding::from));
-                if *node != status.answered_by || status.tolerance.is_none() {
+                let own = |condition: &&Condition| starts.iter().any(|start| condition.what.starts_with(start));
+                findings.extend(seen.conditions.iter().filter(own).cloned().map(Finding::from));
+                if *node != status.answered_by {
                     findings.extend(seen.disk_free_bytes.and_then(|free| conditions::of_disk(*node, free)).map(Finding::from));
                 }
             }
@@ -172,7 +171,7 @@ mod tests {
 
     #[test]
     fn clock_skew_excludes_the_round_trip() {
-        for (at, expected) in [(0, 0), (9_000, 0), (4_000, -1_000), (12_500, 2_500), (5_000, 0)] {
+        for (at, expected) in [(9_000, 0), (4_000, -1_000), (12_500, 2_500), (5_000, 0)] {
             assert_eq!(Skew::of(at, 5_000, 10_000), Skew(expected), "{at}");
         }
     }
@@ -218,9 +217,8 @@ mod tests {
             ),
             alarm("no-log", "node 2", "gets no log: refused; start it"),
         ];
-        let problems =
-            alarms.iter().map(|alarm| format!("{}: {}", alarm.subject, alarm.text)).collect();
-        let status = StatusReply { alarms, problems, ..StatusReply::default() };
+        let conditions = alarms.iter().map(conditions::of_alarm).collect();
+        let status = StatusReply { alarms, conditions, ..StatusReply::default() };
         let expected = [
             Finding::new("certificate node-1: it ends on Monday", "baton pki rotate node-1"),
             Finding::new("node 2: gets no log: refused", "start it"),
