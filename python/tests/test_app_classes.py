@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import sys
-from http import HTTPStatus
 from typing import TYPE_CHECKING
 
 import pytest
 
 from baton.app.main import _Tracebacks
-from baton.app.runner import _encoder
 from baton.app.testing import Network
 from baton.app.values import decode
 
@@ -100,13 +98,9 @@ def test_reading_imports_nothing_and_takes_no_other_class(tag: str, name: str) -
     assert set(sys.modules) == before
 
 
-def test_older_releases_keep_their_formats() -> None:
+def test_stored_dictionaries_that_resemble_tags_stay_dictionaries() -> None:
     assert decode(b'{"level":1,"$py":["enum"]}') == {"level": 1, "$py": ["enum"]}
     assert decode(b'{"$py":["dict",[["$py",["class.enum"]]]]}') == {"$py": ["class.enum"]}
-    assert _encoder(3)(HTTPStatus.OK) == b"200"
-    assert _encoder(4)((1, 2)) == b'{"$py":["tuple",[1,2]]}'
-    with pytest.raises(TypeError, match="level 4"):
-        _encoder(4)([HTTPStatus.OK])
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
-from fake import Reply, fake, problem
-from lab import Lab, until
+from fake import Reply, fake
+from lab import until
 from msgspec.structs import replace
 
 from baton import Client, Declaration, InvalidRequestError, MigrationAbortedError, NotFoundError, RefusedError
@@ -90,7 +90,7 @@ def test_flows_are_declared_and_withdrawn(client: Client) -> None:
     assert client.declared("s3", linearizable=True)[0].objects == []
 
 
-def test_a_file_is_applied_as_text_or_as_a_dictionary(client: Client, lab: Lab, tmp_path: Path) -> None:
+def test_a_file_is_applied_as_text_or_as_a_dictionary(client: Client, tmp_path: Path) -> None:
     text = f"switches:\n  s9:\n    flows: ['{TELNET},actions=drop']\n"
     planned = client.apply(text, dry_run=True)
     assert planned.differences[0].added == [f"flow {TELNET}"]
@@ -98,9 +98,7 @@ def test_a_file_is_applied_as_text_or_as_a_dictionary(client: Client, lab: Lab, 
     assert client.apply(tmp_path / "site.yaml", dry_run=True) == planned
     with pytest.raises(InvalidRequestError, match=r"unknown field `rule`.* at line 4 "):
         client.apply(text + "rule: []")
-    older = problem(404, "there is no /v1/apply; every path is in /v1/openapi.json")
-    with fake(older) as first, Client(f"{first.admin},{lab.admins[0]}") as upgrading:
-        assert upgrading.apply({"switches": {"s9": {"flows": [f"{TELNET},actions=drop"]}}}) == planned
+    assert client.apply({"switches": {"s9": {"flows": [f"{TELNET},actions=drop"]}}}) == planned
     assert client.apply("switches: {s9: }", prune=True).differences[0].removed == [f"flow {TELNET}"]
 
 

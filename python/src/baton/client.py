@@ -118,8 +118,7 @@ class Client:
             bridges: Also list the bridges that the answering node sees as an OVSDB manager.
 
         """
-        # Releases before 0.4 do not know `bridges`.
-        query = {"digest": digest, "ask_down": ask_down, **({"bridges": True} if bridges else {})}
+        query = {"digest": digest, "ask_down": ask_down, "bridges": bridges}
         return self._nodes.read("/v1/status", Status, query=query)
 
     def watch(self, since: int | None = None, *, loads: bool = False, patience: float = 30.0) -> Watch:

@@ -50,8 +50,6 @@ def problem_of(response: httpx.Response) -> BatonError:
         # Routes that a node does not know have no problem.
         path = response.request.url.path
         return BatonError(f"{path}: HTTP status {response.status_code}, which is no answer of this API")
-    if detail.startswith("there is no /v1/apply"):
-        return UnavailableError("it runs a release before 0.4, which cannot apply files; name an upgraded node")
     error = ERRORS.get(response.status_code, BatonError)
     if error is OutcomeUnknownError and detail.endswith(NOTHING_DONE):
         error = UnavailableError

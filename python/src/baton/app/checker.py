@@ -33,7 +33,7 @@ def _start() -> subprocess.Popen[bytes] | None:
     folders = os.pathsep.join([*os.get_exec_path(), sysconfig.get_path("scripts")])
     program = shutil.which(os.environ.get("BATON", "baton"), path=folders)
     if program is None or subprocess.run([program, "app", "check"], input=b"", capture_output=True).returncode:
-        warnings.warn("commands are not checked: put baton 0.4 or newer into PATH, or name it in BATON", stacklevel=1)
+        warnings.warn("commands are not checked: put baton into PATH, or name it in BATON", stacklevel=1)
         return None
     process = subprocess.Popen([program, "app", "check"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     atexit.register(process.communicate)

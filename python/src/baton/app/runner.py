@@ -21,10 +21,6 @@ if TYPE_CHECKING:
 
 # The node takes silence for a hang, so replies do not wait longer for the rest of their message.
 ANSWER_WITHIN_NS = 50_000_000
-# The level from which all copies read the tags of `values`.
-TAGS_FROM_LEVEL = 4
-# The level from which they also read dataclasses and enums.
-CLASSES_FROM_LEVEL = 5
 
 
 class Runner:
@@ -58,7 +54,6 @@ class Runner:
 
     def answer(self, batch: pb.ToApp) -> Iterator[pb.FromApp]:
         """Handles the inputs of one message, and yields at least one answer."""
-        self._shared.encode = _encoder(batch.level)
         inputs, is_last = iter(batch.inputs), False
         while not is_last:
             answer = pb.FromApp()
@@ -131,7 +126,7 @@ class Runner:
     def _transact(self, event: pb.Input, kind: str | None, reply: pb.Reply) -> None:
         switch = self._switches[event.dpid]
         reply.dpid = switch.dpid
-        switch._commands, switch.time, switch.state._encode = reply.commands, event.unix_ms / 1_000, self._shared.encode
+        switch._commands, switch.time = reply.commands, event.unix_ms / 1_000
         try:
             if kind == "packet":
                 handler, packet = self._app.handlers.get(kind), event.packet
@@ -172,9 +167,3 @@ class Runner:
 
     def _handler(self, dpid: int, kind: str) -> Callable[..., object]:
         return (self._app.cluster if dpid == CLUSTER else self._app).handlers.get(kind, lambda *_: None)
-
-
-def _encoder(level: int) -> Callable[[object], bytes]:
-    if level >= CLASSES_FROM_LEVEL:
-        return values.encode
-    return values.encode_without_classes if level >= TAGS_FROM_LEVEL else values.encode_plainly

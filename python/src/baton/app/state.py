@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from collections.abc import Iterator, Mapping, MutableMapping
 from typing import TYPE_CHECKING, Any
 
 from msgspec import json
@@ -38,7 +38,6 @@ class State(MutableMapping[str, Any]):
         self._before: dict[str, bytes | None] = {}
         # The values that the handler has, and may still change, each with the line that used its key last.
         self._lent: dict[str, tuple[object, TracebackType]] = {}
-        self._encode: Callable[[object], bytes] = encode
 
     def __getitem__(self, key: str) -> Any:
         """Returns a value."""
@@ -65,7 +64,7 @@ class State(MutableMapping[str, Any]):
 
     def _store(self, key: str, value: object) -> None:
         try:
-            encoded = self._encode(value)
+            encoded = encode(value)
         except TypeError as error:
             raise TypeError(f"state[{key!r}]: {error}") from None
         if self._items.get(key) != encoded:

@@ -27,7 +27,6 @@ class Shared:
     def __init__(self) -> None:
         """Starts without anything."""
         self.update(pb.Shared())
-        self.encode: Callable[[object], bytes] = values.encode
         # What an event that a crash has interrupted sees instead of `cluster`.
         self.rewound: ClusterState | None = None
 
@@ -168,7 +167,7 @@ class Switch(Commands):
 
         If somebody has changed the key since this node's copy, the event has no effect, and its handler runs again.
         """
-        text = None if value is None else self._shared.encode(value).decode()
+        text = None if value is None else values.encode(value).decode()
         self._add(set=pb.Set(key=key, value=text, expects=self.cluster.revision(key)))
 
     def _command(self) -> pb.Command:

@@ -20,7 +20,7 @@ from . import app_pb2 as pb
 from . import checker, classes, values
 from .endpoint import Response
 from .main import load
-from .runner import CLASSES_FROM_LEVEL, Runner
+from .runner import Runner
 from .switch import CLUSTER
 
 if TYPE_CHECKING:
@@ -170,7 +170,7 @@ class Network:
 
     def _tell(self, *inputs: pb.Input) -> list[pb.Reply]:
         classes.use(self._app._modules)
-        answers = self._runner.answer(pb.ToApp(inputs=inputs, level=CLASSES_FROM_LEVEL))
+        answers = self._runner.answer(pb.ToApp(inputs=inputs))
         return [reply for it in answers for reply in it.replies]
 
     def _event(self, dpid: int, **fields: Any) -> Answer:

@@ -59,16 +59,8 @@ def encode(value: object) -> bytes:
         raise TypeError(f"this {type(value).__name__} cannot be stored: it contains itself, or is too deep") from None
 
 
-def encode_without_classes(value: object) -> bytes:
-    """Returns what `encode` does, but refuses the tags that copies of release 0.4 would read as dictionaries."""
-    text = encode(value)
-    if b'{"$py":["class.' in text:
-        raise TypeError("dataclasses and enums cannot be stored at cluster level 4; upgrade all nodes")
-    return text
-
-
 def encode_plainly(value: object) -> bytes:
-    """Returns JSON without tags, for readers that know none: other programs, and copies of release 0.3."""
+    """Returns JSON without tags, for other programs, which know none."""
     return json.encode(value, enc_hook=_simplified)
 
 
