@@ -168,12 +168,12 @@ const HOT: &str = "network/src";
 /// `core::time::Duration` is a number; it reads better under its usual name.
 const PURE_AFTER_ALL: &str = "std::time::Duration";
 
-/// What only one crate, or one file, may name.
-const CONFINED: [(&str, &str, &str); 4] = [
-    ("sled::", "consensus/src", "one file"),
-    ("Step::", "migration", "one crate"),
-    ("Fact::", "migration", "one crate"),
-    ("openraft::", "consensus", "one crate"),
+/// What only these folders, or one file in them, may name. The seat and the state have other types that are called `Step`.
+const CONFINED: [(&str, &[&str], &str); 4] = [
+    ("sled::", &["consensus/src"], "one file"),
+    ("Step::", &["migration/src", "controller/seat", "consensus/state"], "any file"),
+    ("Fact::", &["migration/src", "controller/seat"], "any file"),
+    ("openraft::", &["consensus/src", "consensus/tests"], "any file"),
 ];
 
 /// What looks into tables, and breaks them, to see that a check notices.
@@ -274,7 +274,7 @@ fn pure_code_names_nothing_of_the_world() {
 
 #[test]
 fn what_is_confined_stays_where_it_is() {
-    for (word, home, extent) in CONFINED {
+    for (word, homes, extent) in CONFINED {
         let named: Vec<PathBuf> = sources()
             .filter(|(path, text)| {
                 !is_this_file(path) && code(text).any(|(_, line)| line.contains(word))
@@ -284,10 +284,10 @@ fn what_is_confined_stays_where_it_is() {
         let checks = |path: &&PathBuf| CHECKERS.iter().any(|home| path.starts_with(home));
         let misplaced: Vec<_> = named
             .iter()
-            .filter(|path| !path.starts_with(home))
+            .filter(|path| !homes.iter().any(|home| path.starts_with(home)))
             .filter(|path| !checks(path))
             .collect();
-        assert!(misplaced.is_empty(), "{word} belongs into {home}, not {misplaced:?}");
+        assert!(misplaced.is_empty(), "{word} belongs into {homes:?}, not {misplaced:?}");
         assert!(
             extent != "one file" || named.len() <= 1,
             "{word} belongs into one file, not {named:?}"

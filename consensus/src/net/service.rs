@@ -398,6 +398,27 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_new_cluster_begins_at_its_own_level_and_refuses_releases_before_the_last() {
+        let (consensus, _dir) = start().await;
+        consensus.read_linearizable().await.unwrap();
+        assert_eq!(consensus.read(|state| state.level()), Level::NEWEST);
+        let (core, cluster) = (consensus.core.clone(), consensus.cluster());
+        let service = Service { core, authenticator: Authenticator::default() };
+        let ask = async |release: &str| {
+            let payload = wire::encode(&VoteRequest::new(Vote::new(9, 2), None)).unwrap();
+            let release = release.to_owned();
+            let envelope = Envelope { cluster, from: 2, to: 1, payload, release, ..recent() };
+            service.pre_vote(Request::new(envelope)).await
+        };
+        assert_eq!(ask("0.6.0").await.unwrap().get_ref().release, releases::OWN);
+        let refused = ask("0.5.0").await.unwrap_err();
+        assert_eq!(refused.code(), Code::FailedPrecondition);
+        for part in ["node 2 runs Baton 0.5.0", "upgrade all nodes to 0.6", "or stop all nodes"] {
+            assert!(refused.message().contains(part), "{part}: {refused}");
+        }
+    }
+
+    #[tokio::test]
     async fn a_node_that_is_too_old_for_its_cluster_ends_and_names_both_releases() {
         let (consensus, _dir) = start().await;
         let cluster = consensus.core.identity.cluster();

@@ -53,7 +53,7 @@ impl Formats {
             assert!(
                 unread.is_empty(),
                 "release data of level {RELEASED} could not be read any more:\n{}\n\
-                 next: leave the type as it is, and put what is new into a type of its own (docs/formats.md)",
+                 next: leave the type as it is, and put what is new into a type of its own (CONTRIBUTING.md)",
                 unread.join("\n")
             );
         }
@@ -65,7 +65,7 @@ impl Formats {
             assert!(
                 std::fs::read_to_string(file(newest)).is_ok_and(|known| known == text),
                 "a type that is stored or sent differs from {}.\n\
-                 next: above level {RELEASED}, BLESS=1 cargo test formats; up to it, the change needs a new level (docs/formats.md)",
+                 next: above level {RELEASED}, BLESS=1 cargo test formats; up to it, the change needs a new level (CONTRIBUTING.md)",
                 file(newest).display()
             );
         }

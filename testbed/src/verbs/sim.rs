@@ -103,7 +103,7 @@ impl Default for Options {
             more_nodes: scenario.more_nodes,
             delivery: scenario.delivery,
             only,
-            
+
             mutant,
             trace,
             everywhere: false,

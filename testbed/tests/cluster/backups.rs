@@ -51,54 +51,6 @@ async fn one_survivor_founds_a_cluster_with_all_that_was_declared() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: needs released programs"]
-async fn the_client_of_each_release_saves_the_whole_state() {
-    let mut lab = start_with(1, Options { nodes: 1, ..long_leases() }).await;
-    let folder = tempfile::tempdir().unwrap();
-    for flow in ["priority=77,tcp,actions=drop", "priority=78,hard_timeout=900,udp,actions=drop"] {
-        expect(&lab.cluster, &format!("flow add s1 {flow}"), DONE).await;
-    }
-    let declared = expect(&lab.cluster, "flow list", DONE).await.json["switches"].take();
-    let mut files = vec![];
-    for release in
-        [released::FIRST, released::SECOND, released::THIRD, released::FOURTH, released::FIFTH]
-    {
-        let old = released::baton(release).await.unwrap();
-        let file = text(&folder.path().join(release));
-        for verb in ["save", "verify"] {
-            lab.cluster.baton_by(&old, &["snapshot", verb, &file]).await.unwrap().done().unwrap();
-        }
-        files.push(file);
-    }
-    let config = text(&lab.cluster.configuration(1));
-    for file in files {
-        lab.cluster.kill(1).await.unwrap();
-        fs::remove_dir_all(lab.cluster.data(1)).unwrap();
-        expect(&lab.cluster, &format!("snapshot restore {file} --config {config}"), DONE).await;
-        lab.cluster.form().await.unwrap();
-        let restored = expect(&lab.cluster, "flow list", DONE).await.json["switches"].take();
-        assert_eq!(items(&restored[0]["objects"]).count(), 2, "{restored}");
-        for (was, is) in items(&declared[0]["objects"]).zip(items(&restored[0]["objects"])) {
-            assert_eq!((&was["name"], &was["spec"]), (&is["name"], &is["spec"]));
-        }
-    }
-}
-
-/// An older client decodes the records of moves itself, so they may hold nothing that it does not know.
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: needs released programs"]
-async fn older_clients_save_the_record_of_a_race() {
-    let lab = start_with(1, Options { nodes: 4, ..long_leases() }).await;
-    expect(&lab.cluster, "migrate s1 --auto", DONE).await;
-    for release in [released::FOURTH, released::FIFTH] {
-        let old = released::baton(release).await.unwrap();
-        let file = text(&lab.cluster.directory().unwrap().join(release));
-        lab.cluster.baton_by(&old, &["snapshot", "save", &file]).await.unwrap().done().unwrap();
-        expect(&lab.cluster, &format!("snapshot verify {file}"), DONE).await;
-    }
-}
-
 fn text(path: &Path) -> String {
     path.to_str().unwrap().to_owned()
 }

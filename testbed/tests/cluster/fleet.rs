@@ -8,15 +8,15 @@ mod long {
 
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "long: judges timing"]
-    async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_release() {
+    async fn idle_nodes_wake_about_as_often_as_those_of_the_last_release() {
         let options = idle::Options {
             switches: 0,
             seconds: 3,
-            against: released::FIRST.to_owned(),
+            against: released::LAST.to_owned(),
             common: Common::default(),
         };
         let costs = idle::run(&options).await.unwrap();
-        assert!(costs.now.wake_ups_per_s * 3.0 < costs.released.wake_ups_per_s, "{costs:?}");
+        assert!(costs.now.wake_ups_per_s < 1.25 * costs.released.wake_ups_per_s, "{costs:?}");
     }
 
     /// `figures.sh times` has the pool of 32 nodes and 2,000 switches, which needs an optimised build.

@@ -72,31 +72,6 @@ mod long {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: needs released programs"]
-    async fn an_upgrade_waits_for_switches_although_an_old_node_answers() {
-        for release in [released::FIRST, released::SECOND] {
-            let (old, new) =
-                (released::baton(release).await, beside_this_executable("baton").unwrap());
-            let cluster =
-                start_cluster(Options { baton: Some(old.unwrap()), ..long_leases() }).await;
-            let mut lab = Lab::start_proxied(cluster, 2).await.unwrap();
-            lab.cluster.install(3, &new).unwrap();
-            restart_out_of_reach(&mut lab, 3).await;
-            let at_node_1 = lab.cluster.admin_address(1).to_string();
-            let check = async || {
-                lab.cluster
-                    .baton_by(&new, &["upgrade", "check", "--admin", &at_node_1])
-                    .await
-                    .unwrap()
-            };
-            let refused = check().await;
-            assert!(refused.stderr.contains("2 switches are not back at node 3"), "{refused}");
-            set_links(&lab, 3, Mode::Forward);
-            until("the next step", async || check().await.done().map_err(String::from)).await;
-        }
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
     #[ignore = "long: starts real nodes"]
     async fn status_and_doctor_name_what_has_no_redundancy_and_switches_that_are_turned_away() {
         let options = Options { nodes: 2, ..configured("[limits]\nsessions = 1\n") };

@@ -35,6 +35,7 @@ mod memory;
 mod metrics;
 mod odd_switches;
 mod ofctl;
+mod old_data;
 mod pages;
 mod panics;
 mod placement;

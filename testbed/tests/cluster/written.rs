@@ -180,19 +180,12 @@ mod long {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: needs released programs"]
+    #[ignore = "long: starts real nodes"]
     async fn a_flow_that_release_0_2_stored_keeps_coming_back() {
-        let old = released::baton(released::SECOND).await.unwrap();
         let new = beside_this_executable("baton").unwrap();
-        let options = Options { nodes: 1, baton: Some(old), ..long_leases() };
-        let mut lab = start_with(1, options).await;
-        until_status(&lab.cluster, "the second level", |status| status["level"] == 2).await;
+        let data = crate::old_data::Release(2).unpack("interrupted.tar.gz");
+        let lab = crate::old_data::serves(data.lone_node().await).await;
         let stored = "priority=1,tcp,hard_timeout=1,actions=drop";
-        expect(&lab.cluster, &format!("flow add s1 {stored}"), DONE).await;
-        lab.cluster.stop(1).await.unwrap();
-        lab.cluster.install(1, &new).unwrap();
-        lab.cluster.run(1).unwrap();
-        until_status(&lab.cluster, "the newest level", has_newest_level).await;
 
         apply(&lab.cluster, &format!("switches: {{ s1: {{ flows: ['{stored}'] }} }}"), "").await;
         expect(&lab.cluster, "flow add s1 priority=2,tcp,hard_timeout=2,actions=drop", DONE).await;

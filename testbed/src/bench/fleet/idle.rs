@@ -17,7 +17,7 @@ pub struct Options {
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
     pub seconds: u64,
     /// Commit of the release to compare with
-    #[arg(long, value_name = "COMMIT", default_value = released::FIRST)]
+    #[arg(long, value_name = "COMMIT", default_value = released::LAST)]
     pub against: String,
     /// The rest.
     #[command(flatten)]
