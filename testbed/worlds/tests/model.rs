@@ -69,8 +69,7 @@ fn a_kill_a_lost_message_or_a_cancel_loses_nothing_under_any_protocol() {
     for (protocol, exact, _) in STATES {
         assert_good(&Scenario::new(protocol, 1, 1).with(1, &kinds), exact * 3 / 2);
     }
-    // This model has no copies, and its lost messages belong to older levels. `assert_pool` has the cut by checkpoint.
-    let kinds = [FaultKind::Killed, FaultKind::ProposalsLost, FaultKind::Cancelled];
+    // This model has no copies. `assert_pool` has the cut by checkpoint.
     assert_holds(&Scenario::new(Protocol::ErcCheckpoint, 1, 1).with(1, &kinds));
 }
 

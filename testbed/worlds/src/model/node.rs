@@ -124,6 +124,15 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
+    /// Returns what stands in place of dropped messages: the receiver sees a gap in the numbers.
+    pub(crate) fn gap(from: usize, to: usize) -> Self {
+        Self { from, to, said: Vec::new() }
+    }
+
+    pub(crate) fn is_gap(&self) -> bool {
+        self.said.is_empty()
+    }
+
     /// Returns whether it is an invitation.
     pub(crate) fn invites(&self) -> bool {
         matches!(self.said.first(), Some(Body::Start { .. }))
@@ -442,8 +451,17 @@ impl Node {
         self.take_in(xid, message, setting)
     }
 
+    /// Takes in that messages to or from another node are lost.
+    pub(crate) fn lose_peer(&mut self, peer: usize, setting: Setting<'_>) -> Outputs {
+        let peer = super::log::node_id(peer);
+        self.with_seat(setting, |seat, driver| seat.handle_lost_peer(driver, peer))
+    }
+
     /// Takes in another party's message.
     pub(crate) fn listen(&mut self, word: Batch, setting: Setting<'_>) -> Outputs {
+        if word.is_gap() {
+            return self.lose_peer(word.from, setting);
+        }
         let (from, migration) = (super::log::node_id(word.from), setting.terms.id);
         let mut outputs = Outputs::default();
         for body in word.said {

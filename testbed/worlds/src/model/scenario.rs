@@ -48,7 +48,9 @@ pub enum Fault {
     SessionLost(usize),
     /// The switch restarts: every session is lost, and it forgets roles, generation and flows.
     SwitchRestarted,
-    /// The stream from one node to another breaks, and what is under way is lost.
+    /// A node gives up its [link](migration::link) to another, and drops what is under way.
+    ///
+    /// The sender learns of the loss at once, and the receiver before any later message.
     WordsLost {
         /// The sender.
         from: usize,
@@ -86,7 +88,7 @@ pub enum FaultKind {
     SessionLost,
     /// The switch restarts.
     SwitchRestarted,
-    /// A stream between two nodes breaks.
+    /// A node drops its messages to another, and both learn of it.
     WordsLost,
     /// The log's leader is lost, and what was proposed to it.
     ProposalsLost,
@@ -193,7 +195,6 @@ impl Scenario {
             mishaps: Vec::new(),
             faults: 0,
             draft: None,
-
             flaw: None,
             backlog: None,
         }

@@ -298,7 +298,8 @@ impl World {
             Fault::SessionLost(n) => running && serves(n),
             Fault::SwitchRestarted => running && !self.restarted,
             Fault::WordsLost { from, to } => {
-                self.words.iter().any(|word| (word.from, word.to) == (from, to))
+                let is_kept = |word: &Batch| (word.from, word.to) == (from, to) && !word.is_gap();
+                node(from).alive && self.words.iter().any(is_kept)
             }
             Fault::ProposalsLost => !self.proposals.is_empty(),
             Fault::Cancelled => running,
@@ -518,6 +519,8 @@ impl World {
             }
             Fault::WordsLost { from, to } => {
                 self.words.retain(|word| (word.from, word.to) != (from, to));
+                self.words.push(Batch::gap(from, to));
+                self.happen(from, scenario, |node, setting| node.lose_peer(to, setting));
             }
             Fault::ProposalsLost => self.proposals.clear(),
             Fault::Cancelled => {

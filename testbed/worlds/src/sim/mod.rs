@@ -130,7 +130,6 @@ impl Default for Scenario {
             sparse: false,
             even_protocols: false,
             delivery: Delivery::default(),
-
             mutant: None,
             trace: false,
         }

@@ -130,14 +130,12 @@ cases! {
     winner_has_new_session: 3, runs(Scenario { protocol: Some(Direct), ..everyday(Guest) });
     backup_sends_earlier_packet_ins: 500_082, runs(Scenario {
         delivery: BestEffort,
-
         protocol: Some(Erc),
         faults: 3,
         ..usual(Answers)
     });
     source_has_passed_the_marker: 168, runs(Scenario {
         delivery: BestEffort,
-
         protocol: Some(ErcE2sS2e),
         migrations: 30,
         faults: 0,

@@ -245,7 +245,6 @@ impl World {
             }
             if is_lost {
                 self.book_fault(Harm::Silences(node.0), until);
-
                 self.queue.at(until, Event::PeerLost { node, peer });
             }
         }

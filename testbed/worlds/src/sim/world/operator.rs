@@ -105,7 +105,6 @@ impl World {
         };
         let last = self.log.truth.migrations().last_key_value().map(|(&id, _)| id);
         self.operators[switch].progress = Progress::Asked { at: now, last };
-
         let open =
             if self.scenario.overload && self.rng.one_in(6) { Op::OpenFinishing } else { Op::Open };
         self.propose(asked, open(request), Proposer::Operator);

@@ -149,7 +149,6 @@ impl World {
         if let Some(id) = record.migration {
             return Some(format!("migration {id} of switch {number} is not over"));
         }
-
         let (standbys, next) = (&record.standbys, self.log.truth.next_standbys_of(inner.dpid()));
         if standbys.len() != 2 || !next.is_empty() {
             return Some(format!(
