@@ -41,6 +41,7 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     ("consensus/state", "openflow network baton-app balance names migration postcard serde sha2 thiserror"),
     ("controller/seat", "openflow tables network baton-app migration state bytes cov-mark postcard serde sha2 thiserror"),
     ("controller/guest", "openflow network migration state seat bytes cov-mark siphasher thiserror"),
+    ("controller/sessions/core", "openflow network migration guest state seat bytes thiserror"),
     // `crc` has the CRC-64 by which replicas compare their states.
     ("consensus", "migration platform state crc crc32c openraft postcard prost rustix serde sled thiserror tokio tokio-stream tonic
         tonic-prost tracing"),
@@ -61,8 +62,8 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     ("controller/registry", "openflow network migration guest balance consensus platform baton-app baton-proto state seat
         baton-config baton-metrics bytes parking_lot prost serde_json tokio tonic tracing"),
     ("controller/sessions", "openflow network migration guest consensus platform baton-app baton-pki baton-proto state seat
-        baton-config baton-metrics baton-log baton-transport baton-registry aws-lc-rs bytes getrandom parking_lot thiserror
-        tokio-rustls tokio tonic tracing"),
+        session-core baton-config baton-metrics baton-log baton-transport baton-registry aws-lc-rs bytes getrandom parking_lot
+        thiserror tokio-rustls tokio tonic tracing"),
     // With `tracing-appender`, no heartbeat waits for a slow reader of the log.
     ("controller/node", "openflow tables network ovsdb migration balance consensus platform baton-app baton-pki baton-proto
         baton-sessions state seat baton-config baton-metrics baton-log baton-transport baton-registry cov-mark getrandom
@@ -85,7 +86,7 @@ const DEPENDENCIES: &[(&str, &str)] = &[
         baton-moves baton-multicast baton-schedules baton-pki baton-proto baton-node baton-server platform state baton-config
         baton-metrics baton-log baton-registry axum bytes clap clap_complete clap_mangen comfy-table prost getrandom rustix rustls
         serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic tracing"),
-    ("testbed/worlds", "openflow network migration baton-app guest vswitch state seat bytes clap serde stateright"),
+    ("testbed/worlds", "openflow network migration baton-app guest vswitch state seat session-core bytes clap serde stateright"),
     ("testbed", "openflow migration consensus baton-lab baton-proto platform worlds vswitch state bytes clap futures-util
         hdrhistogram rustix rustls serde serde_json tempfile thiserror tokio tokio-rustls tonic"),
     // `turmoil-net` is turmoil's TCP without its scheduler, which can neither freeze a host nor let its clock drift.
@@ -116,6 +117,7 @@ const PURE: &[&str] = &[
     "migration/src",
     "consensus/state/src",
     "controller/seat/src",
+    "controller/sessions/core/src",
     "testbed/worlds/src",
     "controller/lab/src/harness/oracle.rs",
     "controller/lab/src/harness/proxy/distribution.rs",

@@ -4,6 +4,7 @@ use network::Vlans;
 use network::declared::{Claim, Declared, Expiry, PortNames, Spec, State, Status, Target, Written};
 use openflow::Dpid;
 use openflow::ofctl::Ports;
+use session_core::unless_unchanged;
 use state::{Declarations, Object, ObjectKind, Withdrawn};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -151,16 +152,6 @@ fn keep<T: Clone>(from: &[Declared<T>], name: &str, to: &mut Vec<Declared<T>>) -
     let found = find(from, name);
     to.extend(found.cloned());
     found.is_some()
-}
-
-/// Returns the earlier reading of the same declaration if it is equal, so that the object is not sent again.
-pub(crate) fn unless_unchanged<T: Clone + PartialEq>(
-    new: Declared<T>,
-    known: &[Declared<T>],
-    is_same_declaration: bool,
-) -> Declared<T> {
-    let earlier = find(known, &new.name).filter(|it| is_same_declaration && it.spec == new.spec);
-    earlier.cloned().unwrap_or(new)
 }
 
 #[cfg(test)]

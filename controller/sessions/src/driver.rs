@@ -3,6 +3,7 @@
 mod apps;
 mod events;
 mod findings;
+mod node;
 
 use crate::anomalies::Anomalies;
 use crate::app_links::AppLinks;
@@ -11,8 +12,8 @@ use crate::demotions::Demotions;
 use crate::dependencies::Dependencies;
 use crate::directory::Snapshots;
 use crate::links::Kind;
+use crate::preparation::Preparation;
 use crate::round_trip::RoundTrip;
-use crate::setup::{Builder, Inputs};
 use crate::switch_io::SwitchIo;
 use crate::timers;
 use baton_metrics::clock::unix_ms;
@@ -21,9 +22,11 @@ use migration::NodeId;
 use migration::delivery::Delivery;
 use network::declared::Target;
 use network::{AppEvent, Directory, Keyring, Station, Stats, Topology};
+use node::GuestLink;
 use openflow::{Answer, BundleFlags, Dpid, Message, MessageType, Xid};
 use seat::apps::errand::Proposal;
 use seat::{Disposition, Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
+use session_core::{TargetBuilder, TargetInputs};
 use state::{Op, Ownership};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -52,7 +55,9 @@ pub(crate) struct DriverState {
     /// Held while this node is a candidate in a migration.
     slot: Option<OwnedSemaphorePermit>,
     declared: Reader,
-    target: Builder,
+    preparation: Preparation,
+    target: TargetBuilder,
+    pub(crate) guest: Option<Box<GuestLink>>,
 }
 
 /// The node, as a seat sees it during one call.
@@ -80,7 +85,9 @@ impl DriverState {
             directory,
             slot: None,
             declared,
-            target: Builder::default(),
+            preparation: Preparation::default(),
+            target: TargetBuilder::default(),
+            guest: node.config.guest.address.map(|address| Box::new(GuestLink::dial(address))),
         }
     }
 
@@ -142,7 +149,7 @@ impl Io for Driver<'_> {
         let (status, port_names) = (shared.status(), Arc::clone(&shared.port_names.lock()));
         let (inputs, (declared, withdrawn), restored_at_ms, token) = self.read(|state| {
             let restored_at_ms = state.lineage().restored_at_ms.max(node.restored_at_ms);
-            let inputs = Inputs {
+            let inputs = TargetInputs {
                 dpid,
                 version: shared.version,
                 is_open_vswitch: status.is_open_vswitch,
@@ -151,7 +158,6 @@ impl Io for Driver<'_> {
                 has_apps: !node.config.apps.chain.is_empty(),
                 table: node.config.flow_tables.of(dpid),
                 port_names: Arc::clone(&port_names),
-
                 is_restored: restored_at_ms > 0,
                 policy: Arc::clone(state.policy()),
                 entries: Arc::clone(state.entries()),
@@ -160,8 +166,9 @@ impl Io for Driver<'_> {
             let declared = (state.declared().get(&dpid).cloned(), state.withdrawn(dpid));
             (inputs, declared, restored_at_ms, state.switches().get(&dpid).map(|it| it.token))
         });
-        if let Some(last) = self.state.target.while_preparing(&inputs.policy, dpid, token, node) {
-            return last;
+        let last = self.state.target.last();
+        if self.state.preparation.is_awaited(last, &inputs.policy, dpid, token, node) {
+            return Arc::clone(last);
         }
         self.state.declared.follow_restore(restored_at_ms);
         let declared = self.state.declared.read(dpid, declared, withdrawn, port_names, now);

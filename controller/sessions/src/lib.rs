@@ -1,9 +1,9 @@
 //! Sessions with switches: one task for each connection.
 //!
 //! ```text
-//! socket ─bytes─> framing ─frames─> channel (pure) ─after the handshake─> Seat (pure) ─┐
-//!   ^                                                                                  │
-//!   └───────────────────────────────── Outbox <────────── Driver <─────────────────────┘
+//! socket ─bytes─> framing ─frames─> channel (pure) ─after the handshake─> Dispatcher, Seat (pure) ─┐
+//!   ^                                                                                              │
+//!   └───────────────────────────────── Outbox <────────── Driver <─────────────────────────────────┘
 //! ```
 //!
 //! No step takes a lock that another switch could hold, and no step waits for the log. `Registry::nudge` tells a session
@@ -23,17 +23,14 @@ mod directory;
 mod driver;
 mod flusher;
 pub mod guest;
-mod guest_deciding;
-mod guest_driver;
-mod guest_session;
 pub mod keys;
 pub mod links;
 mod listener;
 mod load;
 mod memory;
+mod preparation;
 mod queries;
 mod round_trip;
-mod setup;
 mod slots;
 mod socket;
 mod switch;

@@ -1,12 +1,10 @@
-//! A switch after its handshake: this node's [`Seat`] for it, and the driver's state.
+//! A switch after its handshake: its [`Dispatcher`], and the driver's state.
 
 use crate::driver::{Driver, DriverState};
 use crate::guest::Link;
-use crate::guest_driver::SeatContext;
-use crate::guest_session::GuestSession;
 use crate::queries::Queries;
-use crate::setup;
 use crate::switch_io::SwitchIo;
+use baton_metrics::clock::unix_ms;
 use baton_registry::{Ceiling, DemandMeter, Query, Replies, Sample, SharedState, Smoother, Usage};
 use migration::engine::Side;
 use migration::gate::Mode;
@@ -15,7 +13,8 @@ use network::{App, Forwarding};
 use openflow::channel::SwitchInfo;
 use openflow::framing::Frames;
 use openflow::{Dpid, FlowMod, Frame, Message, RoleRequest, RoleStatus};
-use seat::{Body, HandOver, Seat, Settings, Timer, Unconfirmed};
+use seat::{HandOver, Seat, Settings, Timer, Unconfirmed};
+use session_core::{Dispatcher, GuestSession, GuestSettings, GuestTimer, LinkEvent, WrongVersion};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -24,10 +23,9 @@ use tokio::runtime::Handle;
 
 /// One switch, as this node's session with it sees it.
 pub(crate) struct Switch {
-    seat: Seat<Forwarding>,
+    dispatcher: Dispatcher<Forwarding>,
     state: DriverState,
     queries: Queries,
-    guest: Option<Box<GuestSession>>,
     /// The reconciler's change count at the last check.
     checked: u64,
 }
@@ -36,7 +34,11 @@ impl Switch {
     /// Takes over a connection once its switch is known.
     pub(crate) fn new(io: &mut SwitchIo, info: SwitchInfo, shared: Arc<SharedState>) -> Self {
         let config = &io.node.config;
-        let guest = config.guest.address.map(|address| Box::new(GuestSession::new(address)));
+        let guest = config.guest.address.map(|_| {
+            let (timeouts, gets_copies) = (config.guest.patience, config.guest.gets_copies);
+            let settings = GuestSettings { version: info.version, timeouts, gets_copies };
+            GuestSession::new(settings, unix_ms() * 1_000)
+        });
         let settings = Settings {
             held: config.limits.held,
             table: config.flow_tables.of(info.dpid),
@@ -55,28 +57,29 @@ impl Switch {
         let mut driver = Driver { io, state: &mut state };
         let mut seat = Seat::new(&mut driver, info, app, settings);
         driver.start_apps(&mut seat);
-        Self { seat, state, queries, guest, checked: 0 }
+        Self { dispatcher: Dispatcher::new(seat, guest), state, queries, checked: 0 }
     }
 
     pub(crate) fn dpid(&self) -> Dpid {
-        self.seat.dpid()
+        self.dispatcher.seat.dpid()
     }
 
     /// Returns how many packet-ins have come in this session.
     pub(crate) fn packet_ins(&self) -> u64 {
-        self.seat.packet_ins()
+        self.dispatcher.seat.packet_ins()
     }
 
     /// Returns the copies that the owner has not confirmed to this standby.
     pub(crate) fn unconfirmed(&self, io: &SwitchIo) -> Option<Unconfirmed> {
-        let copies = self.seat.unconfirmed(io.node.log.id)?;
-        let echoes = if self.guest.is_some() { guest::TICK_EVERY } else { Duration::ZERO };
+        let copies = self.dispatcher.seat.unconfirmed(io.node.log.id)?;
+        let echoes =
+            if self.dispatcher.guest().is_some() { guest::TICK_EVERY } else { Duration::ZERO };
         Some(Unconfirmed { usual_wait: copies.usual_wait.max(echoes), ..copies })
     }
 
     /// Returns the longest usual time between checkpoints.
     pub(crate) fn checkpoint_pause(&self) -> Duration {
-        self.seat.checkpoint_pause()
+        self.dispatcher.seat.checkpoint_pause()
     }
 
     /// Returns the shortest round trip to the switch.
@@ -86,15 +89,7 @@ impl Switch {
 
     /// Applies the current state of the log.
     pub(crate) fn follow_log(&mut self, io: &mut SwitchIo) {
-        let knows_log = self.state.shared.knows_log.load(Ordering::Acquire);
-        let mut driver = Driver { io, state: &mut self.state };
-        driver.follow_services(&mut self.seat);
-        driver.follow_apps(&mut self.seat);
-        driver.state.knows_log = knows_log;
-        self.seat.follow_log(&mut driver);
-        self.end_call(io);
-        self.with_guest(io, GuestSession::follow_log);
-        self.with_guest(io, GuestSession::follow_seat);
+        self.dispatcher.follow_log(&mut Driver { io, state: &mut self.state });
     }
 
     /// Handles a packet-in, and those like it that follow in `rest`.
@@ -105,12 +100,14 @@ impl Switch {
         rest: &mut Frames,
     ) {
         self.handle_frame(io, frame);
-        if self.guest.is_some() {
+        if self.dispatcher.guest().is_some() {
             return;
         }
-        let count =
-            self.seat.handle_packet_ins(&mut Driver { io, state: &mut self.state }, frame, rest)
-                as u64;
+        let count = self.dispatcher.seat.handle_packet_ins(
+            &mut Driver { io, state: &mut self.state },
+            frame,
+            rest,
+        ) as u64;
         io.tally.received_many(&io.node.metrics, frame.message.type_name(), count);
         self.publish_packet_ins();
     }
@@ -138,68 +135,41 @@ impl Switch {
         if self.queries.handle_frame(frame) {
             return self.queries.advance(|message| io.send(message));
         }
-        if self.with_guest(io, |guest, ctx| guest.handle_frame(ctx, frame)) == Some(true) {
-            return;
-        }
-        let standard = self.guest.as_ref().and_then(|_| guest::standard_packet_in(frame));
-        let frame = standard.as_ref().unwrap_or(frame);
-        self.seat.handle_frame(&mut Driver { io, state: &mut self.state }, frame);
-        self.with_guest(io, GuestSession::follow_seat);
+        self.dispatcher.handle_frame(&mut Driver { io, state: &mut self.state }, frame);
         self.publish_packet_ins();
     }
 
     /// Ends a run of messages from the switch.
     pub(crate) fn flush(&mut self, io: &mut SwitchIo) {
-        self.seat.flush(&mut Driver { io, state: &mut self.state });
-        self.end_call(io);
+        self.dispatcher.flush(&mut Driver { io, state: &mut self.state });
     }
 
     /// Takes in replies of a user's application.
     pub(crate) fn handle_replies(&mut self, io: &mut SwitchIo, replies: Replies) {
-        Driver { io, state: &mut self.state }.take_replies(&mut self.seat, replies);
-        self.end_call(io);
+        let driver = &mut Driver { io, state: &mut self.state };
+        driver.take_replies(&mut self.dispatcher.seat, replies);
+        self.dispatcher.end_call(driver);
     }
 
     /// Returns the state of a user's application.
     pub(crate) fn app_state(&self, app: &str) -> baton_app::State {
-        self.seat.app_state().and_then(|all| all.state(app)).cloned().unwrap_or_default()
+        self.dispatcher.seat.app_state().and_then(|all| all.state(app)).cloned().unwrap_or_default()
     }
 
     /// Takes in that many packet-ins wait in the socket or for admission.
     pub(crate) fn read_ahead(&mut self) {
-        self.seat.read_ahead();
-    }
-
-    /// Does what follows every call of the seat.
-    fn end_call(&mut self, io: &mut SwitchIo) {
-        Driver { io, state: &mut self.state }.follow_services(&mut self.seat);
-        if !self.state.apps.is_empty() {
-            Driver { io, state: &mut self.state }.advance_apps(&mut self.seat);
-            self.publish_packet_ins();
-        }
-        if self.state.directory.recall(self.seat.mode() == Mode::Discard) {
-            self.seat.release_directory();
-        }
-        // Until its next tick, a node that has taken over a backlog would win races as if it were idle.
-        if std::mem::take(&mut self.state.has_left) {
-            let backlog = self.seat.backlog(io.node.clock.elapsed());
-            if backlog.packets > 0 {
-                io.node.load.note_wait(backlog.waited);
-            }
-        }
+        self.dispatcher.seat.read_ahead();
     }
 
     /// Handles an expired timer.
     pub(crate) fn handle_timer(&mut self, io: &mut SwitchIo, timer: Timer) {
         if timer == Timer::Tick {
-            self.seat.set_behind(io.is_behind);
-            self.state.report_anomalies(self.seat.app().stats(), &io.node);
+            self.dispatcher.seat.set_behind(io.is_behind);
+            self.state.report_anomalies(self.dispatcher.seat.app().stats(), &io.node);
         }
-        self.seat.handle_timer(&mut Driver { io, state: &mut self.state }, timer);
-        self.with_guest(io, GuestSession::follow_seat);
-        self.end_call(io);
+        self.dispatcher.handle_timer(&mut Driver { io, state: &mut self.state }, timer);
         if timer == Timer::Tick {
-            Driver { io, state: &mut self.state }.tick_apps(&self.seat);
+            Driver { io, state: &mut self.state }.tick_apps(&self.dispatcher.seat);
             self.check_declared(io);
             self.publish_usage(io);
         }
@@ -207,7 +177,7 @@ impl Switch {
 
     /// Updates the alarm for missing declared objects, if their status has changed.
     fn check_declared(&mut self, io: &mut SwitchIo) {
-        let reconciler = self.seat.declared();
+        let reconciler = self.dispatcher.seat.declared();
         let changes = reconciler.changes();
         if reconciler.is_owner() && std::mem::replace(&mut self.checked, changes) != changes {
             let states = reconciler.states();
@@ -217,34 +187,30 @@ impl Switch {
 
     /// Handles a message from another party of a migration.
     pub(crate) fn handle_peer(&mut self, io: &mut SwitchIo, message: HandOver) {
-        if let Body::Late(_) | Body::Guest(_) = message.body {
-            self.with_guest(io, |guest, ctx| guest.handle_peer(ctx, message));
-            return;
-        }
-        self.seat.handle_peer(&mut Driver { io, state: &mut self.state }, message);
-        self.with_guest(io, GuestSession::follow_seat);
-        self.end_call(io);
+        self.dispatcher.handle_peer(&mut Driver { io, state: &mut self.state }, message);
     }
 
     pub(crate) fn handle_lost_peer(&mut self, io: &mut SwitchIo, node: migration::NodeId) {
-        self.seat.handle_lost_peer(&mut Driver { io, state: &mut self.state }, node);
-        self.with_guest(io, GuestSession::follow_seat);
-        self.end_call(io);
+        self.dispatcher.handle_lost_peer(&mut Driver { io, state: &mut self.state }, node);
     }
 
-    /// Acts for the node's guest, if there is one.
-    pub(crate) fn with_guest<T>(
+    pub(crate) fn handle_guest_timer(&mut self, io: &mut SwitchIo, timer: GuestTimer) {
+        self.dispatcher.handle_guest_timer(&mut Driver { io, state: &mut self.state }, timer);
+    }
+
+    pub(crate) fn handle_guest_link(
         &mut self,
         io: &mut SwitchIo,
-        act: impl FnOnce(&mut GuestSession, &mut SeatContext<'_>) -> T,
-    ) -> Option<T> {
-        let guest = self.guest.as_mut()?;
-        let driver = Driver { io, state: &mut self.state };
-        Some(act(guest, &mut SeatContext { seat: &mut self.seat, driver }))
+        event: LinkEvent,
+    ) -> Result<(), WrongVersion> {
+        if let (LinkEvent::Opened, Some(guest)) = (&event, &mut self.state.guest) {
+            guest.note_opened(io.uptime);
+        }
+        self.dispatcher.handle_guest_link(&mut Driver { io, state: &mut self.state }, event)
     }
 
     pub(crate) fn guest_link(&mut self) -> Option<&mut Link> {
-        Some(&mut self.guest.as_mut()?.link)
+        Some(&mut self.state.guest.as_mut()?.link)
     }
 
     /// Sends a multipart request.
@@ -255,31 +221,37 @@ impl Switch {
 
     /// Deletes flows; returns whether this node is allowed to.
     pub(crate) fn delete_flows(&mut self, io: &mut SwitchIo, flows: &[FlowMod]) -> bool {
-        self.seat.delete_flows(&mut Driver { io, state: &mut self.state }, flows)
+        self.dispatcher.seat.delete_flows(&mut Driver { io, state: &mut self.state }, flows)
     }
 
     /// Returns the revision of the declarations, and the status of each object.
     pub(crate) fn declared_states(&self) -> (u64, Vec<Status>) {
-        let (mut states, setup) =
-            (self.seat.declared_states(), &self.seat.declared().target().setup);
-        setup::add_rule_state(&mut states, setup, self.seat.app().has_installed(setup));
-        (self.seat.declared().target().revision, states)
+        let (mut states, setup) = (
+            self.dispatcher.seat.declared_states(),
+            &self.dispatcher.seat.declared().target().setup,
+        );
+        session_core::add_rule_state(
+            &mut states,
+            setup,
+            self.dispatcher.seat.app().has_installed(setup),
+        );
+        (self.dispatcher.seat.declared().target().revision, states)
     }
 
     /// Ends the session: nothing is known of the switch any more.
     pub(crate) fn leave(&mut self, io: &mut SwitchIo) {
         let mut driver = Driver { io, state: &mut self.state };
-        self.seat.leave_switch(&mut driver);
-        driver.leave_apps(&self.seat);
+        self.dispatcher.seat.leave_switch(&mut driver);
+        driver.leave_apps(&self.dispatcher.seat);
     }
 
     /// Returns the memory of the packet-ins that wait at the seat.
     pub(crate) fn waiting_bytes(&self) -> usize {
-        self.seat.waiting_bytes()
+        self.dispatcher.seat.waiting_bytes()
     }
 
     pub(crate) fn set_max_bytes(&mut self, bytes: usize) {
-        self.seat.set_max_bytes(bytes);
+        self.dispatcher.seat.set_max_bytes(bytes);
     }
 
     /// Returns how many packet-ins a second may be answered.
@@ -289,13 +261,13 @@ impl Switch {
 
     /// Returns whether messages must be handled in arrival order.
     pub(crate) fn keeps_order(&self) -> bool {
-        self.seat.keeps_order()
+        self.dispatcher.seat.keeps_order()
     }
 
     /// Records shed packet-ins. They take sequence numbers like answered ones.
     pub(crate) fn shed(&mut self, io: &SwitchIo, packets: usize, reason: &'static str) {
         let packets = packets as u64;
-        self.seat.skip(packets);
+        self.dispatcher.seat.skip(packets);
         self.publish_packet_ins();
         self.state.shared.shed.fetch_add(packets, Ordering::Relaxed);
         io.node.metrics.packet_ins_shed(reason, packets);
@@ -303,13 +275,13 @@ impl Switch {
 
     fn publish_usage(&self, io: &SwitchIo) {
         let shared = &self.state.shared;
-        if self.seat.mode() == Mode::Discard {
+        if self.dispatcher.seat.mode() == Mode::Discard {
             *shared.usage.lock() = Smoother::default();
             *shared.demand.lock() = DemandMeter::default();
             return;
         }
         let totals = Usage {
-            packet_ins: self.seat.packet_ins() as f64,
+            packet_ins: self.dispatcher.seat.packet_ins() as f64,
             shed: shared.all_shed() as f64,
             messages: io.tally.all_messages as f64,
             processor: (io.tally.busy + io.tally.guest_busy).as_secs_f64(),
@@ -317,16 +289,24 @@ impl Switch {
         let now = io.node.clock.elapsed();
         shared.usage.lock().note(totals, now);
         let (backlog, threads) =
-            (self.seat.backlog(now), Handle::current().metrics().num_workers());
+            (self.dispatcher.seat.backlog(now), Handle::current().metrics().num_workers());
         let sample = Sample {
-            arrived: self.seat.packet_ins().saturating_sub(shared.shed.load(Ordering::Relaxed)),
+            arrived: self
+                .dispatcher
+                .seat
+                .packet_ins()
+                .saturating_sub(shared.shed.load(Ordering::Relaxed)),
             shed: shared.shed_at_seat.load(Ordering::Relaxed),
             busy: [io.tally.guest_busy, io.tally.busy / threads as u32],
             backlog: backlog.packets as u64,
             waited: backlog.waited,
             unread: io.unread,
-            is_moving: self.seat.party().is_some_and(|party| party.engine().side() != Side::Source)
-                || self.seat.mode() != Mode::Process,
+            is_moving: self
+                .dispatcher
+                .seat
+                .party()
+                .is_some_and(|party| party.engine().side() != Side::Source)
+                || self.dispatcher.seat.mode() != Mode::Process,
         };
         let mut meter = shared.demand.lock();
         meter.note(sample, now);
@@ -344,6 +324,6 @@ impl Switch {
     }
 
     fn publish_packet_ins(&self) {
-        self.state.shared.packet_ins.store(self.seat.packet_ins(), Ordering::Relaxed);
+        self.state.shared.packet_ins.store(self.dispatcher.seat.packet_ins(), Ordering::Relaxed);
     }
 }

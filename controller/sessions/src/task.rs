@@ -7,8 +7,6 @@ mod sorting;
 use crate::admission::Queue;
 use crate::dependencies::Dependencies;
 use crate::flusher::Flusher;
-use crate::guest::LinkEvent;
-use crate::guest_session::GuestSession;
 use crate::memory::Share;
 use crate::socket::{Lag, ReadCounts, Socket};
 use crate::switch::Switch;
@@ -24,6 +22,7 @@ use openflow::framing::Frames;
 use openflow::outbox::HIGH_WATER;
 use openflow::{Dpid, ErrorCode, ErrorMessage, Message, Version};
 use seat::{Body, HandOver, Obstacle, SwitchStatus};
+use session_core::LinkEvent;
 use state::{AlarmKind, Identity, Subject};
 use std::future::poll_fn;
 use std::io;
@@ -414,12 +413,9 @@ impl Session {
                 // Every iteration checks the queue.
                 Timer::Admission => {}
                 Timer::Owner => self.handle_owner_timer(),
-                Timer::Guest => self.with_switch(|switch, io| {
-                    switch.with_guest(io, GuestSession::tick);
-                })?,
-                Timer::GuestTurn => self.with_switch(|switch, io| {
-                    switch.with_guest(io, GuestSession::follow_seat);
-                })?,
+                Timer::Guest(timer) => {
+                    self.with_switch(|switch, io| switch.handle_guest_timer(io, timer))?
+                }
                 Timer::Seat(timer) => {
                     self.with_switch(|switch, io| switch.handle_timer(io, timer))?
                 }

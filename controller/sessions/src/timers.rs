@@ -15,10 +15,7 @@ pub(crate) enum Timer {
     Seat(seat::Timer),
     /// Checks the queue of packet-ins.
     Admission,
-    /// Checks whether the guest keeps up.
-    Guest,
-    /// Checks whether a standby's guest may get a copy that waits for another switch.
-    GuestTurn,
+    Guest(session_core::GuestTimer),
     /// Checks whether the owner confirms packet-ins.
     Owner,
 }

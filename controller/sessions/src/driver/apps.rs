@@ -3,7 +3,7 @@
 use super::Driver;
 use baton_metrics::clock::millis;
 use baton_registry::Replies;
-use network::Forwarding;
+use network::App;
 use seat::apps::chain::Presence;
 use seat::{Obstacle, Seat};
 use state::{AlarmKind, Subject};
@@ -21,7 +21,7 @@ const LOADS_PER_S: (usize, usize) = (20_000, 2 << 20);
 const MAX_LOADING_MS: u64 = 120_000;
 
 impl Driver<'_> {
-    pub(crate) fn start_apps(&mut self, seat: &mut Seat<Forwarding>) {
+    pub(crate) fn start_apps(&mut self, seat: &mut Seat<impl App>) {
         let apps = &self.io.node.registry.apps;
         self.state.apps.obstacle = *self.state.shared.app_obstacle.lock();
         if apps.is_on() || self.state.apps.obstacle.is_some() {
@@ -40,7 +40,7 @@ impl Driver<'_> {
     }
 
     /// Gives the seat a chain when the first service is turned on, and takes it away after the last.
-    pub(crate) fn follow_services(&mut self, seat: &mut Seat<Forwarding>) {
+    pub(crate) fn add_or_remove_apps(&mut self, seat: &mut Seat<impl App>) {
         let is_on = self.io.node.registry.apps.is_on();
         if is_on != self.state.apps.is_empty() || !seat.may_change_apps() {
             return;
@@ -51,13 +51,13 @@ impl Driver<'_> {
             self.follow_apps(seat);
         } else {
             seat.remove_apps(self);
-            self.advance_apps(seat);
+            self.publish_apps(seat);
             self.state.apps.links.clear();
         }
     }
 
     /// Tells the seat how the applications serve now.
-    pub(crate) fn follow_apps(&mut self, seat: &mut Seat<Forwarding>) {
+    pub(crate) fn follow_apps(&mut self, seat: &mut Seat<impl App>) {
         for (app, slot) in
             self.io.node.registry.apps.slots.iter().enumerate().take(self.state.apps.links.len())
         {
@@ -72,7 +72,7 @@ impl Driver<'_> {
 
     pub(crate) fn take_replies(
         &mut self,
-        seat: &mut Seat<Forwarding>,
+        seat: &mut Seat<impl App>,
         Replies { app, replies, busy }: Replies,
     ) {
         self.io.node.load.add(busy);
@@ -85,9 +85,8 @@ impl Driver<'_> {
         seat.take_replies(app, replies);
     }
 
-    /// Lets the seat go on, and sends its questions. It follows every call of the seat.
-    pub(crate) fn advance_apps(&mut self, seat: &mut Seat<Forwarding>) {
-        seat.advance_apps(self);
+    /// Sends the seat's questions, and publishes what keeps an application from serving.
+    pub(crate) fn publish_apps(&mut self, seat: &Seat<impl App>) {
         self.state.apps.send();
         let (obstacle, node, dpid) = (seat.app_obstacle(), &self.io.node, self.state.dpid);
         if std::mem::replace(&mut self.state.apps.obstacle, obstacle) != obstacle {
@@ -107,7 +106,7 @@ impl Driver<'_> {
     }
 
     /// Ends the connection of an application that leaves one event unanswered.
-    pub(crate) fn tick_apps(&mut self, seat: &Seat<Forwarding>) {
+    pub(crate) fn tick_apps(&mut self, seat: &Seat<impl App>) {
         self.report_obstacle();
         let (apps, node) = (&mut self.state.apps, &self.io.node);
         let ticks = apps
@@ -129,7 +128,7 @@ impl Driver<'_> {
     }
 
     /// Keeps the state for the switch's next session.
-    pub(crate) fn leave_apps(&mut self, seat: &Seat<Forwarding>) {
+    pub(crate) fn leave_apps(&mut self, seat: &Seat<impl App>) {
         self.state.apps.send();
         if let Some(state) = seat.app_state().filter(|state| state.version().is_some()) {
             self.io.node.registry.apps.left.keep(self.state.dpid, state.clone());

@@ -3,6 +3,7 @@
 use bytes::{Bytes, BytesMut};
 use openflow::{Frame, Refusal, framing};
 use platform::net::TcpStream;
+use session_core::LinkEvent;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -25,16 +26,6 @@ enum Socket {
     Open(TcpStream),
 }
 
-/// An event on a link.
-#[derive(Debug)]
-pub(crate) enum LinkEvent {
-    Opened,
-    /// Bytes were read.
-    Read,
-    /// The link must be replaced.
-    Failed(io::Error),
-}
-
 /// Unwritten bytes beyond which the guest gets no packet-ins.
 const HIGH_WATER: usize = 1 << 20;
 /// Unwritten bytes beyond which the link is closed.
@@ -55,7 +46,8 @@ impl Link {
 
     /// Connects, or reads.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<LinkEvent> {
-        self.try_poll(cx).map(|event| event.unwrap_or_else(LinkEvent::Failed))
+        self.try_poll(cx)
+            .map(|event| event.unwrap_or_else(|error| LinkEvent::Failed(error.to_string())))
     }
 
     /// Writes what the socket takes.

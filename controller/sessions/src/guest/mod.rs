@@ -7,6 +7,6 @@ mod link;
 mod versions;
 mod watch;
 
-pub(crate) use link::{Link, LinkEvent};
+pub(crate) use link::Link;
 pub use versions::Versions;
 pub use watch::run;

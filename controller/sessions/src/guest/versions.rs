@@ -1,9 +1,10 @@
 //! The versions of OpenFlow that the guest speaks. Nothing is translated, so switches are offered only these.
 
-use super::{Link, LinkEvent};
+use super::Link;
 use bytes::Bytes;
 use openflow::{Frame, Hello, Message, Version};
 use parking_lot::Mutex;
+use session_core::LinkEvent;
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -2,10 +2,10 @@
 
 use super::{End, Session};
 use crate::dependencies::Dependencies;
-use crate::guest::LinkEvent;
 use crate::switch::Switch;
 use openflow::Version;
 use openflow::outbox::HIGH_WATER;
+use session_core::LinkEvent;
 use std::task::{Context, Poll};
 
 /// Returns the versions that a new switch is offered.
@@ -26,7 +26,7 @@ impl Session {
             // The guest's last messages may explain why it closed.
             Err(error) => match link.poll(cx) {
                 Poll::Ready(event) if link.has_room() => Poll::Ready(event),
-                _ => Poll::Ready(LinkEvent::Failed(error)),
+                _ => Poll::Ready(LinkEvent::Failed(error.to_string())),
             },
             Ok(()) if self.io.out.waiting() < HIGH_WATER => link.poll(cx),
             Ok(()) => Poll::Pending,
@@ -36,10 +36,10 @@ impl Session {
     /// Handles a link event. The session ends if a new one would negotiate a version that suits the guest.
     pub(super) fn handle_guest(&mut self, event: LinkEvent) -> Result<(), End> {
         let Some(switch) = &mut self.switch else { return Ok(()) };
-        let heard = switch.with_guest(&mut self.io, |guest, ctx| guest.handle_link(ctx, event));
+        let heard = switch.handle_guest_link(&mut self.io, event);
         let node = &self.io.node;
         match heard {
-            Some(Err(_)) if node.guest_versions.offer(&node.config.versions) != self.offered => {
+            Err(_) if node.guest_versions.offer(&node.config.versions) != self.offered => {
                 Err(End::GuestVersion(self.channel.version()))
             }
             _ => Ok(()),

@@ -1,8 +1,8 @@
 //! A seeded, deterministic simulator of whole clusters in virtual time.
 //!
 //! It runs the code that a node runs behind its sockets against the testbed's virtual switch: the OpenFlow channel,
-//! [`seat::Seat`] and [`state`]. `session` drives the channel and the seat, as the
-//! controller's session does. All delays, losses and crashes are drawn from a seed. There is no clock, no socket and no
+//! [`session_core::Dispatcher`], [`seat::Seat`] and [`state`]. `session` gives them simulated connections, timers
+//! and applications. All delays, losses and crashes are drawn from a seed. There is no clock, no socket and no
 //! thread, so the same seed always gives the same run.
 //!
 //! ```text

@@ -1,10 +1,11 @@
 //! The driver of a seat at a simulated node.
 
 use super::io::{Effect, Io, Kind, Place, Stamp};
-use super::target::Builder;
+use super::node::GuestLink;
 use super::{Config, Mutant, Timer};
 use crate::keyless::keyring;
 use crate::numbered::Numbered;
+use crate::seeded::Seeded;
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::Boundary;
 use crate::sim::workload::Workload;
@@ -13,12 +14,13 @@ use bytes::Bytes;
 use migration::delivery::{Checkpoint, Gap};
 use migration::engine::{self, Engine, Outcome, Side, Standing, Terms};
 use migration::{AbortReason, NodeId, State, Token};
-use network::declared::{Target, cookie};
+use network::declared::{PortNames, Target, cookie};
 use network::pipeline::Stage;
 use network::{AppEvent, Keyring, Signer, Station, Topology};
-use openflow::{Frame, GenerationId, Message, Role, Xid};
+use openflow::{Dpid, Frame, Message, Role, TableId, Xid};
 use seat::apps::chain::Presence;
 use seat::{Body, Disposition, Excess, HandOver, Refused, SeatEvent, SwitchStatus};
+use session_core::{Node, TargetBuilder, TargetInputs};
 use state::{Op, Ownership};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -33,8 +35,14 @@ pub(super) struct DriverState {
     pub(super) config: Config,
     /// How the applications serve, as the seat was last told.
     pub(super) apps: Vec<Presence>,
-    target: Builder,
-    last_xid: u32,
+    /// The switch, once the handshake is over.
+    pub(super) dpid: Dpid,
+    pub(super) guest: Option<GuestLink>,
+    /// Decides the delays of each connection to the guest.
+    pub(super) rng: Seeded,
+    target: TargetBuilder,
+    port_names: Arc<PortNames>,
+    pub(super) last_xid: u32,
     /// Commands that the switch may yet refuse, the oldest first.
     written: VecDeque<(Xid, Message)>,
     place: Option<Place>,
@@ -45,8 +53,8 @@ pub(super) struct DriverState {
     /// Its token in the hand-over that it may win.
     party_token: Option<Token>,
     is_party: bool,
-    /// What the log is told of the switch, as last shown.
-    shown: Option<(GenerationId, bool)>,
+    /// The status that the seat has shown last.
+    pub(super) status: Option<SwitchStatus>,
     /// What a mutant has to know of the event under way.
     cue: Option<Cue>,
 }
@@ -75,7 +83,11 @@ impl DriverState {
             heard: None,
             config,
             apps: Vec::new(),
-            target: Builder::default(),
+            dpid: Dpid(0),
+            guest: None,
+            rng: Seeded::new(config.seed),
+            target: TargetBuilder::default(),
+            port_names: Arc::default(),
             last_xid: 0,
             written: VecDeque::new(),
             place: None,
@@ -84,7 +96,7 @@ impl DriverState {
             owner_token: Token::default(),
             party_token: None,
             is_party: false,
-            shown: None,
+            status: None,
             cue: None,
         }
     }
@@ -96,23 +108,22 @@ impl Driver<'_, '_> {
         self.io.out.push(Effect::Wake(at));
     }
 
-    /// Sends a guest's message that continues an earlier one, under the same transaction id.
-    pub(super) fn send_under(&mut self, xid: Xid, message: &Message) -> Xid {
-        self.write_as(xid, message, Kind::Answer)
+    pub(super) fn wake_after(&mut self, timer: Timer, after: Duration) {
+        self.wake_at(timer, self.io.now + after.as_micros() as Micros);
     }
 
     fn send_as(&mut self, message: &Message, kind: Kind) -> Xid {
-        self.kept.last_xid = (self.kept.last_xid + 1) & 0x7fff_ffff;
-        self.write_as(Xid(self.kept.last_xid), message, kind)
+        let xid = self.reserve_xid();
+        self.write_as(xid, message, kind)
     }
 
-    fn write_as(&mut self, xid: Xid, message: &Message, kind: Kind) -> Xid {
+    pub(super) fn write_as(&mut self, xid: Xid, message: &Message, kind: Kind) -> Xid {
         let version = self.kept.config.version;
         let kind = if message.changes_switch() { kind } else { Kind::Other };
         let token = self.kept.party_token.unwrap_or(self.kept.owner_token);
         let changed = self.io.mutant.and_then(|mutant| mutant.change_message(message));
         let frame = Frame { version, xid, message: changed.unwrap_or_else(|| message.clone()) };
-        self.io.out.push(write(&frame, Stamp { kind, token }));
+        self.io.out.push(Effect::Write { bytes: encode(&frame), stamp: Stamp { kind, token } });
         xid
     }
 
@@ -171,7 +182,21 @@ impl seat::Io for Driver<'_, '_> {
 
     fn declared(&mut self) -> Arc<Target> {
         let Config { version, workload, .. } = self.kept.config;
-        self.kept.target.build(self.io.declared, self.io.log, version, workload == Workload::Guest)
+        let inputs = TargetInputs {
+            dpid: self.kept.dpid,
+            version,
+            is_open_vswitch: self.kept.status.is_some_and(|status| status.is_open_vswitch),
+            lacks_port_translation: false,
+            has_guest: workload == Workload::Guest,
+            has_apps: workload == Workload::Apps,
+            table: TableId(0),
+            port_names: Arc::clone(&self.kept.port_names),
+            is_restored: false,
+            policy: Arc::clone(self.io.log.policy()),
+            entries: Arc::clone(self.io.log.entries()),
+            now: self.now(),
+        };
+        self.kept.target.build(Arc::clone(self.io.declared), inputs)
     }
 
     fn keys(&self) -> Arc<Keyring> {
@@ -242,7 +267,7 @@ impl seat::Io for Driver<'_, '_> {
     fn forget_commands(&mut self) {}
 
     fn set_timer(&mut self, timer: seat::Timer, after: Duration) {
-        self.wake_at(Timer::Seat(timer), self.io.now + after.as_micros() as Micros);
+        self.wake_after(Timer::Seat(timer), after);
     }
 
     fn clear_timer(&mut self, timer: seat::Timer) {
@@ -301,9 +326,8 @@ impl seat::Io for Driver<'_, '_> {
     }
 
     fn show(&mut self, status: &SwitchStatus) {
-        self.kept.target.is_open_vswitch = status.is_open_vswitch;
-        let shown = Some((status.generation, status.probed));
-        if std::mem::replace(&mut self.kept.shown, shown) != shown {
+        let for_log = |status: SwitchStatus| (status.generation, status.probed);
+        if self.kept.status.replace(*status).map(for_log) != Some(for_log(*status)) {
             self.io.out.push(Effect::Touch);
         }
     }
@@ -397,9 +421,9 @@ fn answered(command: &Message) -> Option<u64> {
     Some(Numbered::decode(&answer.data)?.number)
 }
 
-pub(super) fn write(frame: &Frame, stamp: Stamp) -> Effect {
+pub(super) fn encode(frame: &Frame) -> Bytes {
     let mut bytes = Vec::new();
     // No message of these is too long for its length field.
     let _ = frame.encode(&mut bytes);
-    Effect::Write { bytes: Bytes::from(bytes), stamp }
+    bytes.into()
 }

@@ -140,11 +140,9 @@ pub(in crate::sim) fn told(body: &Body) -> String {
         Body::LocalState { piece, last } => {
             format!("LocalState({} bytes, last: {last})", piece.len())
         }
-
         Body::Backlog { packets, .. } => format!("Backlog({} packet-ins)", packets.len()),
         Body::Ending(it) => format!("Ending(rest: {}, {:?})", it.is_rest, it.cut),
         Body::Last { after, left, .. } => format!("Last({left} packet-ins after {after:?})"),
-
         Body::Late(bytes) => format!("Late({} bytes)", bytes.len()),
         Body::App(AppNote::Changes(_)) => "Changes".to_owned(),
         Body::App(AppNote::Copy(_)) => "Copy".to_owned(),

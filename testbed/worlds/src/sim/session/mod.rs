@@ -1,32 +1,31 @@
-//! One node's session with one switch: the shipped [`Channel`] and [`Seat`], in virtual time.
+//! One node's session with one switch: the shipped [`Channel`], [`Dispatcher`] and [`Seat`], in virtual time.
 //!
 //! What a real session does with sockets, clocks and tasks comes out here as [`Effect`]s, in order, each with the boundaries
 //! beside it at which a process may die.
 
 mod driver;
-mod guest;
 mod io;
-mod target;
+mod node;
 
 pub(super) use io::{Effect, Io, Kind, Places, Stamp, told};
 
-use self::guest::{GuestSession, GuestTimer};
 use super::apps;
 use super::event_queue::Micros;
 use super::mutant::Mutant;
 use super::workload::Workload;
 use crate::answering::Answering;
 use crate::numbered::Numbered;
-use ::guest::State;
 use baton_app::protocol::Reply;
 use driver::{Driver, DriverState};
+use guest::{State, Timeouts};
 use migration::gate::{Limit, Mode};
 use network::Forwarding;
 use network::declared::Status;
 use openflow::channel::{self, Channel, SwitchInfo};
 use openflow::{Dpid, Frame, GenerationId, Message, TableId, Version};
 use seat::apps::replica::Replica;
-use seat::{Body, HandOver, Marker, Obstacle, Party, Reading, Seat, Settings};
+use seat::{Body, HandOver, Marker, Party, Reading, Seat, Settings};
+use session_core::{Dispatcher, GuestSession, GuestSettings, GuestTimer, LinkEvent};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -35,8 +34,7 @@ use std::time::Duration;
 pub(super) struct Session {
     channel: Channel,
     kept: DriverState,
-    seat: Option<AnySeat>,
-    guest: Option<Box<GuestSession>>,
+    dispatcher: Option<AnyDispatcher>,
     /// Whether the node could answer for the switch, as the presence round was last told.
     readiness: Readiness,
 }
@@ -64,19 +62,41 @@ pub(super) enum Readiness {
     Failed,
 }
 
-/// A seat with the application of its workload.
+/// A dispatcher with the application of its workload.
 #[derive(Debug)]
-enum AnySeat {
-    Answering(Box<Seat<Answering>>),
-    Forwarding(Box<Seat<Forwarding>>),
+enum AnyDispatcher {
+    Answering(Box<Dispatcher<Answering>>),
+    Forwarding(Box<Dispatcher<Forwarding>>),
 }
 
-/// Evaluates an expression for a seat with either application.
-macro_rules! on_seat {
-    ($any:expr, $seat:ident => $expression:expr) => {
+/// Evaluates an expression for a dispatcher with either application.
+macro_rules! on_any {
+    ($any:expr, $dispatcher:ident => $expression:expr) => {
         match $any {
-            AnySeat::Answering($seat) => $expression,
-            AnySeat::Forwarding($seat) => $expression,
+            AnyDispatcher::Answering($dispatcher) => $expression,
+            AnyDispatcher::Forwarding($dispatcher) => $expression,
+        }
+    };
+}
+
+/// Evaluates an expression for the seat of a session; returns nothing before the handshake is over.
+macro_rules! on_seat {
+    ($session:expr, $seat:ident => $expression:expr) => {
+        $session.dispatcher.as_ref().map(|any| on_any!(any, dispatcher => {
+            let $seat = &dispatcher.seat;
+            $expression
+        }))
+    };
+}
+
+/// Calls the dispatcher of a session with its driver, and then does what follows every call.
+macro_rules! dispatch {
+    ($session:expr, $io:expr, |$dispatcher:ident, $driver:ident| $expression:expr) => {
+        if let Some(any) = &mut $session.dispatcher {
+            let $driver = &mut Driver { io: $io, kept: &mut $session.kept };
+            on_any!(any, $dispatcher => $expression);
+            $driver.await_guest();
+            $session.show_readiness($io);
         }
     };
 }
@@ -86,36 +106,40 @@ macro_rules! on_seat {
 pub(super) enum Timer {
     Channel(channel::Timer),
     Seat(seat::Timer),
+    /// The connection to the guest opens, or is refused.
+    Dial,
+    /// A message of the guest arrives.
+    Read,
     Guest(GuestTimer),
 }
 
 const CHANNEL_TIME: Micros = 5_000_000;
+/// The defaults of a node's configuration.
+const GUEST_TIMEOUTS: Timeouts =
+    Timeouts { timeout: Duration::from_millis(600), warm_up: Duration::from_secs(1) };
 
 impl Session {
     /// Returns the session of a connection that has just opened, and greets.
     pub(super) fn open(io: &mut Io<'_>, config: Config) -> Self {
         let (channel, kept) = (Channel::new(&[config.version]), DriverState::new(config, io.me));
-        let mut session =
-            Self { channel, kept, seat: None, guest: None, readiness: Readiness::Ready };
+        let mut session = Self { channel, kept, dispatcher: None, readiness: Readiness::Ready };
         session.drive_channel(io, channel::Event::Opened, false);
         session
     }
 
     /// Returns the switch that it speaks for.
     pub(super) fn dpid(&self) -> Option<Dpid> {
-        Some(on_seat!(self.seat.as_ref()?, seat => seat.dpid()))
+        on_seat!(self, seat => seat.dpid())
     }
 
     /// Returns the generation id that the switch last told.
     pub(super) fn generation(&self) -> Option<GenerationId> {
-        Some(on_seat!(self.seat.as_ref()?, seat => seat.status().generation))
+        on_seat!(self, seat => seat.status().generation)
     }
 
     /// Returns whether the switch takes its writes even after another node has become master.
     pub(super) fn is_equal(&self) -> bool {
-        self.seat
-            .iter()
-            .any(|any| on_seat!(any, seat => seat.status().role) == openflow::Role::Equal)
+        on_seat!(self, seat => seat.status().role) == Some(openflow::Role::Equal)
     }
 
     pub(super) fn readiness(&self) -> Readiness {
@@ -124,19 +148,20 @@ impl Session {
 
     /// Returns the state of the applications at this node.
     pub(super) fn app_state(&self) -> Option<&Replica> {
-        on_seat!(self.seat.as_ref()?, seat => seat.app_state())
+        on_seat!(self, seat => seat.app_state())?
     }
 
     pub(super) fn declared_states(&self) -> Vec<Status> {
-        self.seat.iter().flat_map(|any| on_seat!(any, seat => seat.declared_states())).collect()
+        on_seat!(self, seat => seat.declared_states()).unwrap_or_default()
     }
 
     /// Returns what is not as it should be long after the last hand-over.
     pub(super) fn residue(&self) -> Option<String> {
-        let (mode, held, is_suspended, awaited) = on_seat!(self.seat.as_ref()?, seat => {
+        let (mode, held, is_suspended, awaited) = on_seat!(self, seat => {
             (seat.mode(), seat.held(), seat.is_suspended(), seat.app_obstacle())
-        });
-        let backlog = on_seat!(self.seat.as_ref()?, seat => seat.backlog(Default::default()));
+        })?;
+        let backlog = on_seat!(self, seat => seat.backlog(Default::default()))?;
+        let guest = self.kept.guest.as_ref().map(|link| &link.guest);
         let idle = matches!(mode, Mode::Process | Mode::Discard);
         let what = if let Some(party) = self.party() {
             format!("a party of migration {} as {:?}", party.id(), party.engine().side())
@@ -148,11 +173,15 @@ impl Session {
             format!("application {} {obstacle}", apps::NAMES[app])
         } else if self.readiness != Readiness::Ready {
             "its guest is not ready".to_owned()
-        } else if self.guest.as_ref().is_some_and(|guest| guest.is_young() || backlog.packets > 0) {
+        } else if guest.is_some_and(|guest| guest.is_young() || backlog.packets > 0) {
             "packet-ins may wait for its guest".to_owned()
-        } else if self.guest.as_ref().is_some_and(|guest| guest.lacks_reply()) {
+        } else if guest.is_some_and(|guest| guest.lacks_reply()) {
             "its guest's request for flows has no reply".to_owned()
-        } else if self.guest.as_ref().is_some_and(|guest| guest.is_unsettled()) {
+        } else if self
+            .guest()
+            .and_then(GuestSession::relay)
+            .is_some_and(|relay| !relay.is_settled())
+        {
             "late answers may be on their way".to_owned()
         } else {
             return None;
@@ -177,13 +206,17 @@ impl Session {
                 Timer::Channel(timer) => {
                     self.drive_channel(io, channel::Event::Timeout(timer), false);
                 }
-                Timer::Seat(timer) => self.with_seat(io, |any, driver| {
-                    on_seat!(any, seat => seat.handle_timer(driver, timer));
-                }),
+                Timer::Seat(timer) => {
+                    dispatch!(self, io, |dispatcher, driver| dispatcher.handle_timer(driver, timer))
+                }
+                Timer::Dial => {
+                    let event = Driver { io, kept: &mut self.kept }.dial_guest();
+                    self.handle_guest_link(io, event);
+                }
+                Timer::Read => self.handle_guest_link(io, LinkEvent::Read),
                 Timer::Guest(timer) => {
-                    self.with_guest(io, |guest, seat, driver| {
-                        guest.handle_timer(seat, driver, timer)
-                    });
+                    dispatch!(self, io, |dispatcher, driver| dispatcher
+                        .handle_guest_timer(driver, timer))
                 }
             }
         }
@@ -191,27 +224,11 @@ impl Session {
 
     /// The log has something new, or an application has come or gone.
     pub(super) fn follow_log(&mut self, io: &mut Io<'_>) {
-        self.with_seat(io, |any, driver| {
-            driver.kept.apps = driver.io.apps.iter().map(apps::Process::presence).collect();
-            on_seat!(any, seat => {
-                for (app, presence) in driver.kept.apps.iter().enumerate() {
-                    let cluster = driver.io.log.apps().get(apps::NAMES[app]);
-                    let revision = cluster.and_then(|all| all.values().map(|it| it.revision).max());
-                    seat.follow_app(app, *presence);
-                    seat.describe_app(app, &driver.io.apps[app].runner.options(), revision.unwrap_or(0));
-                }
-                seat::Io::share_with_apps(driver);
-                seat.follow_log(driver);
-            });
-        });
+        dispatch!(self, io, |dispatcher, driver| dispatcher.follow_log(driver));
     }
 
     /// Another node says something.
     pub(super) fn hear(&mut self, io: &mut Io<'_>, message: HandOver) {
-        if let Body::Late(_) | Body::Guest(_) = message.body {
-            self.with_guest(io, |guest, seat, driver| guest.handle_peer(seat, driver, message));
-            return;
-        }
         let ours = self.party().map(Party::id);
         let is_start = matches!(message.body, Body::Start { .. });
         let is_early = if is_start {
@@ -219,87 +236,68 @@ impl Session {
         } else {
             ours != Some(message.migration)
         };
-        if io.is(Mutant::EarlyWordsIgnored) && is_early && message.body != Body::Collect {
+        let is_spared = matches!(message.body, Body::Collect | Body::Late(_) | Body::Guest(_));
+        if io.is(Mutant::EarlyWordsIgnored) && is_early && !is_spared {
             return;
         }
-        self.with_seat(io, |any, driver| on_seat!(any, seat => seat.handle_peer(driver, message)));
+        dispatch!(self, io, |dispatcher, driver| dispatcher.handle_peer(driver, message));
     }
 
     pub(super) fn lose_peer(&mut self, io: &mut Io<'_>, peer: migration::NodeId) {
-        self.with_seat(
-            io,
-            |any, driver| on_seat!(any, seat => seat.handle_lost_peer(driver, peer)),
-        );
+        dispatch!(self, io, |dispatcher, driver| dispatcher.handle_lost_peer(driver, peer));
     }
 
     /// An application has replied.
     pub(super) fn take_reply(&mut self, io: &mut Io<'_>, app: usize, reply: Reply) {
         let cost = if io.now < self.kept.config.slow_until { super::link::SLOW_ANSWER } else { 0 };
-        self.with_seat(io, |any, _| {
-            on_seat!(any, seat => {
-                seat.note_app_cost(app, Duration::from_micros(cost));
-                seat.take_replies(app, vec![reply]);
-            });
+        dispatch!(self, io, |dispatcher, driver| {
+            dispatcher.seat.note_app_cost(app, Duration::from_micros(cost));
+            dispatcher.seat.take_replies(app, vec![reply]);
+            dispatcher.end_call(driver);
         });
     }
 
     /// Returns whether it gets packet-ins only for its guest. `docs/failover.md` says of standbys: "Only they get copies".
     pub(super) fn overhears(&self) -> bool {
-        self.guest.as_ref().is_some_and(|guest| guest.overhears)
+        self.guest().is_some() && on_seat!(self, seat => seat.follows()) == Some(false)
     }
 
     /// The guest dies, or hangs until some time.
     pub(super) fn fail_guest(&mut self, io: &mut Io<'_>, hangs_until: Option<Micros>) {
-        self.with_guest(io, |guest, _, driver| match hangs_until {
-            Some(until) => guest.hang(until),
-            None => guest.close(driver),
-        });
+        let Some(link) = &mut self.kept.guest else { return };
+        match hangs_until {
+            Some(until) => link.hangs_until = link.hangs_until.max(until),
+            None => self.handle_guest_link(io, LinkEvent::Failed("it has died".to_owned())),
+        }
     }
 
     /// Ends the session; returns the state of the applications, which the node keeps for the next one.
     pub(super) fn leave(mut self, io: &mut Io<'_>) -> Option<(Dpid, Replica)> {
         let driver = &mut Driver { io, kept: &mut self.kept };
-        on_seat!(self.seat.as_mut()?, seat => seat.leave_switch(driver));
+        on_any!(self.dispatcher.as_mut()?, dispatcher => dispatcher.seat.leave_switch(driver));
         let state = self.app_state().filter(|state| state.version().is_some())?;
         Some((self.dpid()?, state.clone()))
     }
 
     fn party(&self) -> Option<&Party> {
-        on_seat!(self.seat.as_ref()?, seat => seat.party())
+        on_seat!(self, seat => seat.party())?
     }
 
-    /// Calls the seat, and then does what follows every call.
-    fn with_seat(&mut self, io: &mut Io<'_>, act: impl FnOnce(&mut AnySeat, &mut Driver<'_, '_>)) {
-        let Some(any) = &mut self.seat else { return };
-        let driver = &mut Driver { io, kept: &mut self.kept };
-        act(any, driver);
-        if let AnySeat::Forwarding(seat) = any {
-            if let Some(guest) = &mut self.guest {
-                guest.follow_seat(seat, driver);
-            }
-            seat.advance_apps(driver);
-        }
-        self.show_readiness(io);
+    fn guest(&self) -> Option<&GuestSession> {
+        on_any!(self.dispatcher.as_ref()?, dispatcher => dispatcher.guest())
     }
 
-    fn with_guest<T>(
-        &mut self,
-        io: &mut Io<'_>,
-        act: impl FnOnce(&mut GuestSession, &mut Seat<Forwarding>, &mut Driver<'_, '_>) -> T,
-    ) -> Option<T> {
-        let (Some(guest), Some(AnySeat::Forwarding(seat))) = (&mut self.guest, &mut self.seat)
-        else {
-            return None;
-        };
-        let result = act(guest, seat, &mut Driver { io, kept: &mut self.kept });
-        self.show_readiness(io);
-        Some(result)
+    fn handle_guest_link(&mut self, io: &mut Io<'_>, event: LinkEvent) {
+        dispatch!(self, io, |dispatcher, driver| {
+            dispatcher
+                .handle_guest_link(driver, event)
+                .expect("the guest speaks the switch's version")
+        });
     }
 
     fn show_readiness(&mut self, io: &mut Io<'_>) {
-        let obstacle: Option<(usize, Obstacle)> =
-            self.seat.as_ref().and_then(|any| on_seat!(any, seat => seat.app_obstacle()));
-        let readiness = match self.guest.as_ref().map(|guest| guest.state) {
+        let obstacle = on_seat!(self, seat => seat.app_obstacle()).flatten();
+        let readiness = match self.guest().map(GuestSession::state) {
             _ if obstacle.is_some() => Readiness::Failed,
             None | Some(State::Connected) => Readiness::Ready,
             Some(State::Starting) => Readiness::Starting,
@@ -316,9 +314,9 @@ impl Session {
         for action in actions {
             match action {
                 channel::Action::Deliver(frame) => self.deliver(io, frame),
-                channel::Action::Send(frame) => {
-                    io.out.push(driver::write(&frame, Stamp::default()))
-                }
+                channel::Action::Send(frame) => io
+                    .out
+                    .push(Effect::Write { bytes: driver::encode(&frame), stamp: Stamp::default() }),
                 channel::Action::SetTimer(timer) => {
                     self.kept.timers.insert(Timer::Channel(timer), io.now + CHANNEL_TIME);
                     io.out.push(Effect::Wake(io.now + CHANNEL_TIME));
@@ -348,31 +346,26 @@ impl Session {
                 return;
             }
         }
-        if self.with_guest(io, |guest, seat, driver| guest.handle_frame(seat, driver, &frame))
-            == Some(true)
-        {
-            return;
-        }
-        self.with_seat(io, |any, driver| {
-            on_seat!(any, seat => {
-                if driver.io.now < driver.kept.config.slow_until {
-                    seat.read_ahead();
-                }
-                seat.handle_frame(driver, &frame);
-                seat.flush(driver);
-            });
+        let is_slow = io.now < self.kept.config.slow_until;
+        dispatch!(self, io, |dispatcher, driver| {
+            if is_slow {
+                dispatcher.seat.read_ahead();
+            }
+            dispatcher.handle_frame(driver, &frame);
+            dispatcher.flush(driver);
         });
     }
 
     fn up(&mut self, io: &mut Io<'_>, info: SwitchInfo) {
-        let Config { limit, workload, may_meter, seed, .. } = self.kept.config;
+        let Config { version, limit, workload, may_meter, seed, .. } = self.kept.config;
         let has_guest = workload == Workload::Guest;
         let settings = Settings { held: limit, table: TableId(0), may_meter, has_guest };
         io.out.push(Effect::Touch);
+        self.kept.dpid = info.dpid;
         let (dpid, driver) = (info.dpid, &mut Driver { io, kept: &mut self.kept });
         if workload == Workload::Answers {
-            self.seat =
-                Some(AnySeat::Answering(Box::new(Seat::new(driver, info, Answering, settings))));
+            let dispatcher = Dispatcher::new(Seat::new(driver, info, Answering, settings), None);
+            self.dispatcher = Some(AnyDispatcher::Answering(Box::new(dispatcher)));
             return;
         }
         let mut seat = Seat::new(driver, info, Forwarding::new(seed), settings);
@@ -380,8 +373,12 @@ impl Session {
             let state = driver.io.replicas.get(&dpid).cloned().unwrap_or_default();
             seat.start_apps(driver, apps::NAMES.map(str::to_owned).into(), state);
         }
-        self.guest = has_guest.then(|| Box::new(GuestSession::new(driver, seed)));
-        self.seat = Some(AnySeat::Forwarding(Box::new(seat)));
+        let guest = has_guest.then(|| {
+            driver.wake_after(Timer::Dial, Duration::ZERO);
+            let settings = GuestSettings { version, timeouts: GUEST_TIMEOUTS, gets_copies: true };
+            GuestSession::new(settings, driver.io.now)
+        });
+        self.dispatcher = Some(AnyDispatcher::Forwarding(Box::new(Dispatcher::new(seat, guest))));
         io.out.push(Effect::Nudge);
         self.show_readiness(io);
     }

@@ -1,19 +1,20 @@
 //! Drives the parts that let one guest decide for all switches; see [`guest::deciding`].
 
-use crate::guest_driver::{GuestDriver, Mandate};
-use crate::timers::Timer;
+use super::host::{GuestHost, Mandate};
+use crate::node::{GuestTimer, Node};
 use guest::deciding::{Carrier, Exit, Turns};
 use guest::{Count, Host, Relay};
 use migration::NodeId;
 use migration::delivery::Checkpoint;
+use network::App;
 use openflow::framing::Frames;
 use openflow::{Frame, Message};
-use seat::{GuestNote, GuestPacket, Io, Marker, Reading, Writer};
+use seat::{GuestNote, GuestPacket, Marker, Reading, Writer};
 use state::Decider;
 use std::time::Duration;
 
-/// These parts at one switch. The courier is the [`GuestDriver`]'s.
-#[derive(Default)]
+/// These parts at one switch. The courier is the [`GuestHost`]'s.
+#[derive(Debug, Default)]
 pub(crate) struct Deciding {
     carrier: Carrier,
     turns: Turns,
@@ -73,7 +74,7 @@ impl Deciding {
     pub(crate) fn handle_switch(
         &mut self,
         relay: &mut Option<Relay>,
-        host: &mut GuestDriver<'_, '_>,
+        host: &mut GuestHost<'_, '_, impl App, impl Node>,
         frame: &Frame,
     ) -> bool {
         let standard =
@@ -101,7 +102,7 @@ impl Deciding {
     pub(crate) fn handle_note(
         &mut self,
         relay: &mut Option<Relay>,
-        host: &mut GuestDriver<'_, '_>,
+        host: &mut GuestHost<'_, '_, impl App, impl Node>,
         from: NodeId,
         note: GuestNote,
     ) {
@@ -130,13 +131,17 @@ impl Deciding {
     }
 
     /// Does what is due; to be called after every call of the relay or the seat.
-    pub(crate) fn advance(&mut self, relay: &mut Option<Relay>, host: &mut GuestDriver<'_, '_>) {
+    pub(crate) fn advance(
+        &mut self,
+        relay: &mut Option<Relay>,
+        host: &mut GuestHost<'_, '_, impl App, impl Node>,
+    ) {
         match relay.as_mut().filter(|_| self.takes_turns(host.mandate)) {
             Some(relay) => self.give_packets(relay, host),
             None => self.turns = Turns::default(),
         }
         while let Some((to, note)) = self.next_note(host) {
-            if to == host.ctx.driver.me() {
+            if to == host.ctx.node.me() {
                 self.handle_note(relay, host, to, note);
             } else {
                 host.send_note(to, note);
@@ -144,8 +149,11 @@ impl Deciding {
         }
     }
 
-    fn next_note(&mut self, host: &mut GuestDriver<'_, '_>) -> Option<(NodeId, GuestNote)> {
-        let (me, now) = (host.ctx.driver.me(), host.now());
+    fn next_note(
+        &mut self,
+        host: &mut GuestHost<'_, '_, impl App, impl Node>,
+    ) -> Option<(NodeId, GuestNote)> {
+        let (me, now) = (host.ctx.node.me(), host.now());
         match host.mandate.map(|it| it.say) {
             Some(Writer::Ours) | None => {}
             Some(Writer::Theirs(next)) => {
@@ -157,20 +165,24 @@ impl Deciding {
             // Without an owner, a batch waits at this node.
             let owner = if let Writer::Theirs(owner) = host.ctx.writer() { owner } else { me };
             let term = host.mandate.and_then(|it| it.decider).map_or(0, |it| it.term);
-            let driver = &host.ctx.driver;
-            host.courier.next([me, owner], term, now, |node| {
-                driver.read(|state| state.can_serve(node, driver.state.dpid))
-            })
+            let (io, dpid) = (&*host.ctx.node, host.ctx.seat.dpid());
+            host.courier
+                .next([me, owner], term, now, |node| io.read(|state| state.can_serve(node, dpid)))
         })
     }
 
-    fn give_packets(&mut self, relay: &mut Relay, host: &mut GuestDriver<'_, '_>) {
+    fn give_packets(
+        &mut self,
+        relay: &mut Relay,
+        host: &mut GuestHost<'_, '_, impl App, impl Node>,
+    ) {
         let now = host.now();
-        let copies =
-            Vec::from_iter(std::iter::from_fn(|| self.turns.next_copy(&host.sightings(), now)));
+        let copies = Vec::from_iter(std::iter::from_fn(|| {
+            host.ctx.node.with_sightings(|seen| self.turns.next_copy(seen, now))
+        }));
         copies.into_iter().for_each(|packet| relay.handle_heard(host, GuestPacket::Copy(packet)));
         if self.turns.has_copies() || now < self.answers_from {
-            host.ctx.driver.io.timers.set(Timer::GuestTurn, LOOK_AGAIN);
+            host.ctx.node.set_guest_timer(GuestTimer::Turn, LOOK_AGAIN);
         }
         let room = if host.say() == Writer::Ours && now >= self.answers_from {
             relay.room(now)
@@ -178,10 +190,12 @@ impl Deciding {
             0
         };
         let (own, heard): (Vec<_>, Vec<_>) =
-            std::iter::from_fn(|| self.turns.next_own(&host.sightings())).take(room).unzip();
+            std::iter::from_fn(|| host.ctx.node.with_sightings(|seen| self.turns.next_own(seen)))
+                .take(room)
+                .unzip();
         own.into_iter().for_each(|packet| relay.handle_heard(host, GuestPacket::Own(packet)));
         if !heard.is_empty() {
-            for node in host.ctx.driver.io.node.peers.recipients() {
+            for node in host.ctx.node.other_nodes() {
                 host.send_note(node, GuestNote::Heard(heard.clone()));
             }
         }

@@ -1,87 +1,64 @@
 //! Completes a switch's declared objects with its setup, and with the flows of its rules if it cannot run the pipeline.
 
-use crate::declared::unless_unchanged;
-use crate::dependencies::Dependencies;
-use consensus::Tasks;
-use migration::Token;
 use network::Policy;
 use network::declared::{
-    Former, Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows,
+    Declared, Former, Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows,
 };
+use network::entries::Entries;
 use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
-use platform::spawn_blocking;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Mutex;
 
 /// The target that a session has built last.
 #[derive(Debug, Default)]
-pub(crate) struct Builder {
+pub struct TargetBuilder {
     /// The declared objects that it was built from.
     declared: Arc<Target>,
     target: Arc<Target>,
-    /// The switch's token at that time.
-    token: Option<Token>,
-    /// The revision of the policy that another thread prepares.
-    preparing: Option<u64>,
 }
 
-/// Rules that a session parses by itself.
-const FEW_RULES: usize = 100;
 /// Changes of gateways and VLANs that a setup remembers.
 const MAX_FORMER: usize = 8;
-/// Most switches share their list, so one thread at a time is enough.
-static PREPARING: Mutex<()> = Mutex::const_new(());
 
 /// What a setup depends on, besides the declared objects.
-pub(crate) struct Inputs {
-    pub(crate) dpid: Dpid,
-    pub(crate) version: Version,
-    pub(crate) is_open_vswitch: bool,
-    pub(crate) lacks_port_translation: bool,
-    pub(crate) has_guest: bool,
-    pub(crate) has_apps: bool,
-    pub(crate) table: TableId,
-    pub(crate) port_names: Arc<PortNames>,
-
+#[derive(Debug)]
+pub struct TargetInputs {
+    /// The switch.
+    pub dpid: Dpid,
+    /// The version of the session with it.
+    pub version: Version,
+    /// Whether it has described itself as Open vSwitch.
+    pub is_open_vswitch: bool,
+    /// Whether it cannot translate ports alone.
+    pub lacks_port_translation: bool,
+    /// Whether the node has a guest.
+    pub has_guest: bool,
+    /// Whether the node has users' applications.
+    pub has_apps: bool,
+    /// The table of Baton's own flows.
+    pub table: TableId,
+    /// The names of the switch's ports. Another allocation counts as a change.
+    pub port_names: Arc<PortNames>,
     /// Whether the cluster was restored from a snapshot.
-    pub(crate) is_restored: bool,
-    pub(crate) policy: Arc<Policy>,
-    pub(crate) entries: Arc<network::entries::Entries>,
-    pub(crate) now: Duration,
+    pub is_restored: bool,
+    /// The policy of the whole network.
+    pub policy: Arc<Policy>,
+    /// What services contribute.
+    pub entries: Arc<Entries>,
+    /// The time since the node started.
+    pub now: Duration,
 }
 
-impl Builder {
-    /// Returns the last target while another thread parses a long list of rules, so that the session goes on serving.
-    ///
-    /// A new token ends that wait: the former owner may have installed the list already.
-    pub(crate) fn while_preparing(
-        &mut self,
-        policy: &Arc<Policy>,
-        dpid: Dpid,
-        token: Option<Token>,
-        node: &Dependencies,
-    ) -> Option<Arc<Target>> {
-        let is_same_term = std::mem::replace(&mut self.token, token) == token && token.is_some();
-        let is_known = policy.revision == self.target.setup.policy.revision;
-        if !is_same_term || is_known || policy.unprepared(dpid) <= FEW_RULES {
-            return None;
-        }
-        if self.preparing.replace(policy.revision) != Some(policy.revision) {
-            let (policy, registry) = (Arc::clone(policy), Arc::clone(&node.registry));
-            node.log.spawn("parsing of rules", async move {
-                let _turn = PREPARING.lock().await;
-                Tasks::join(spawn_blocking(move || policy.prepare(dpid))).await;
-                registry.nudge(dpid);
-            });
-        }
-        Some(Arc::clone(&self.target))
+impl TargetBuilder {
+    /// Returns the target that was built last.
+    pub fn last(&self) -> &Arc<Target> {
+        &self.target
     }
 
     /// Returns all that the switch should have. It is the last target, unless something has changed.
-    pub(crate) fn build(&mut self, declared: Arc<Target>, inputs: Inputs) -> Arc<Target> {
-        let Inputs {
+    pub fn build(&mut self, declared: Arc<Target>, inputs: TargetInputs) -> Arc<Target> {
+        let TargetInputs {
             dpid,
             version,
             is_open_vswitch,
@@ -128,7 +105,6 @@ impl Builder {
                 policy,
                 entries,
                 is_open_vswitch,
-
                 lacks_port_translation,
                 table,
                 port_names,
@@ -173,7 +149,7 @@ impl Builder {
 }
 
 /// Adds the state of the switch's rules to those of its objects. `is_installed` says whether the pipeline is up to date.
-pub(crate) fn add_rule_state(states: &mut Vec<Status>, setup: &Setup, is_installed: bool) {
+pub fn add_rule_state(states: &mut Vec<Status>, setup: &Setup, is_installed: bool) {
     let mut state = State::Installed;
     if setup.has_pipeline && !is_installed {
         state = State::Pending;
@@ -192,4 +168,16 @@ pub(crate) fn add_rule_state(states: &mut Vec<Status>, setup: &Setup, is_install
     };
     let (name, state) = (flat::state_name(&setup.policy).into(), lacking.cloned().unwrap_or(state));
     states.extend([Status { kind: Kind::Flow, name, state }, entries]);
+}
+
+/// Returns the earlier reading of the same declaration if it is equal, so that the object is not sent again.
+pub fn unless_unchanged<T: Clone + PartialEq>(
+    new: Declared<T>,
+    known: &[Declared<T>],
+    is_same_declaration: bool,
+) -> Declared<T> {
+    let place = known.binary_search_by(|known| known.name.cmp(&new.name)).ok();
+    let earlier = place.map(|place| &known[place]);
+    let earlier = earlier.filter(|earlier| is_same_declaration && earlier.spec == new.spec);
+    earlier.cloned().unwrap_or(new)
 }
