@@ -41,6 +41,8 @@ pub(crate) struct Node {
     pub(crate) retries: u8,
     /// Whether it has waited for the source's word in vain.
     pub(crate) waited: bool,
+    /// Whether it has learnt that messages of the source are lost before it knew of its own commit.
+    pub(crate) lost_source_early: bool,
     pub(crate) kept: DriverState,
     /// Its place at the switch, while it has a session.
     seat: Option<Shared<Seat<Answering>>>,
@@ -454,6 +456,8 @@ impl Node {
     /// Takes in that messages to or from another node are lost.
     pub(crate) fn lose_peer(&mut self, peer: usize, setting: Setting<'_>) -> Outputs {
         let peer = super::log::node_id(peer);
+        let is_winner = self.engine().is_some_and(|engine| engine.knows(Fact::Committed));
+        self.lost_source_early |= peer == setting.terms.source && !is_winner;
         self.with_seat(setting, |seat, driver| seat.handle_lost_peer(driver, peer))
     }
 
@@ -510,7 +514,14 @@ impl Node {
     pub(crate) fn sum_up(&mut self) {
         self.kept.rest(&self.replies);
         let mut hasher = DefaultHasher::new();
-        let flags = [self.alive, self.broke, self.removed, self.took_over, self.waited];
+        let flags = [
+            self.alive,
+            self.broke,
+            self.removed,
+            self.took_over,
+            self.waited,
+            self.lost_source_early,
+        ];
         let seat = self.seat.as_ref().map(|seat| seat.digest(Seat::state_key));
         (self.me, flags, self.read, &self.replies, self.retries, &self.kept, seat)
             .hash(&mut hasher);

@@ -62,6 +62,8 @@ fn nothing_lost(scenario: &Scenario, world: &World) -> bool {
         (true, true) => 0,
         (true, false) if world.has_backups(scenario) => !1,
         (true, false) => owner,
+        // Only a winner that knows of its commit asks for lost messages again. Any other relies on copies.
+        (false, false) if world.owner().is_some_and(|n| world.nodes[n].lost_source_early) => owner,
         (false, _) => owner | 1,
     };
     // Nobody knows what the source's lost session held.
