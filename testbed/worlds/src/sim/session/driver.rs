@@ -188,7 +188,8 @@ impl seat::Io for Driver<'_, '_> {
             is_open_vswitch: self.kept.status.is_some_and(|status| status.is_open_vswitch),
             lacks_port_translation: false,
             has_guest: workload == Workload::Guest,
-            has_apps: workload == Workload::Apps,
+            // It only adds flows to the pipeline, which the virtual switch does not run.
+            has_apps: false,
             table: TableId(0),
             port_names: Arc::clone(&self.kept.port_names),
             is_restored: false,
