@@ -15,9 +15,8 @@ from pathlib import Path
 import pandas as pd
 import random_files
 from gymnasium.utils.env_checker import check_env
-from windows import distant, loopback, races, reported, state
-
 from tables import checked_summary
+from windows import distant, loopback, races, reported, state
 
 BATON, VIRTUAL = os.environ["BATON"], "--virtual-time"
 PAGE = (Path(__file__).parents[2] / "docs/experiments.md").read_text()
