@@ -109,7 +109,7 @@ nextest:
 	testbed/setup.sh nextest
 
 releases:
-	testbed/released.sh --all
+	testbed/released.sh
 
 slow: models instructions slow-tests ## The Rust tests that are slow, or need root or other programs
 

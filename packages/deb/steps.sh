@@ -107,7 +107,7 @@ is_healthy() {
 is_answered() {
     exec 3<>/dev/tcp/127.0.0.1/6656
     printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3
-    grep -Eq '^baton_packet_ins(_total)?(\{.*\})? [1-9]' <&3
+    grep -Eq '^baton_packet_ins_total(\{.*\})? [1-9]' <&3
 }
 
 knows_the_switch() {

@@ -53,11 +53,11 @@ install -D "$package" -t "$test/target/deb"
 mv "$package" "$test/baton.deb"
 echo "${page#*$'\n'}" >"$test/page.sh"
 
-# The previous release in the same package. It does not tell systemd that it is ready.
+# The previous release in the same package.
 dpkg-deb --raw-extract "$test/baton.deb" "$test/previous"
-cp "$(testbed/released.sh 1bd40ad)" "$test/previous/usr/bin/baton"
-sed -i 's/^Version: .*/Version: 0.1.0/' "$test/previous/DEBIAN/control"
-sed -i 's/^Type=notify/Type=exec/' "$test/previous/lib/systemd/system/baton.service"
+cp "$(testbed/released.sh)" "$test/previous/usr/bin/baton"
+# With `~`, its version is the lower one even while both programs have the same number.
+sed -i "s/^Version: .*/Version: $("$test/previous/usr/bin/baton" --version | cut -d ' ' -f 2)~/" "$test/previous/DEBIAN/control"
 rm "$test/previous/DEBIAN/md5sums"
 dpkg-deb --root-owner-group --build "$test/previous" "$test/previous.deb" >/dev/null
 

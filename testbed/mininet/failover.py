@@ -89,7 +89,7 @@ def measure(cluster, bridges, name, times, rate):
         waits[role].append(traffic.longest_ms)
         counts.update(traffic.counts)
         counts["on_suspicion"] += is_on_suspicion(cluster, victim)
-    assert counts["on_suspicion"] or name not in ("killed", "cut-off") or cluster.ask("status")["level"] < 4, "each waited for a timeout"
+    assert counts["on_suspicion"] or name not in ("killed", "cut-off"), "each waited for a timeout"
     waited = {role: percentiles(them) for role, them in waits.items() if them}
     if name == "frozen" and times >= 10:
         assert waited["follower_ms"]["p50"] < waited["leader_ms"]["p50"], "a follower needs no election, but takes longer"

@@ -194,6 +194,11 @@ def add_bridge(name, dpid, version="OpenFlow13", cluster=None):
         vsctl("set-controller", name, *(f"{scheme}:127.0.0.1:{port}" for _, port in cluster.openflow_ports()))
 
 
+def released_baton() -> str:
+    """Returns the path of the last release's program."""
+    return subprocess.check_output([Path(__file__).parents[1] / "released.sh"], text=True).strip()
+
+
 def await_newest_level(cluster: Cluster) -> None:
     """Waits until the cluster has the highest level that one of its nodes supports."""
     newest = max(node["supports"] for node in cluster.ask("node", "list")["nodes"])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What a long list of rules costs, beside release 0.4, and what the cut of a cable costs during an edit and with many hosts.
+"""What a long list of rules costs, beside the last release, and what the cut of a cable costs during an edit and with many hosts.
 
     sudo BATON=target/release/baton testbed/mininet/large_edits.py [rules] [hosts] [--rules 5000]
 
@@ -20,12 +20,13 @@ from statistics import median
 import sandbox
 from baton import find_baton, wait_until
 from demos.site import paced, raw
-from harness import ofctl, say, sh
-from same_tables import RELEASE_0_4
+from harness import ofctl, released_baton, say, sh
 from together.campus import Campus
 from together.streams import Stream
 
 CUTS, LIMIT_S = 7, 300
+# The most that a list may cost, as a multiple of its cost in the last release. Each is measured once.
+TOLERANCE = 1.25
 
 
 class Triangle(Campus):
@@ -124,9 +125,8 @@ def main() -> None:
         goals["cut with many hosts"] = cuts[20_000] / cuts[2_000], 2
     if "rules" in options.parts:
         found["this"] = new = measure_rules(find_baton(), options.rules, CUTS)
-        released = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE_0_4], text=True).strip()
-        found["released"] = old = measure_rules(released, options.rules, 0)
-        goals |= {key: (new[key] / old[key], limit) for key, limit in (("install_s", 1 / 3), ("install_mib", 1 / 3), ("messages_for_a_set", 0.01))}
+        found["released"] = old = measure_rules(released_baton(), options.rules, 0)
+        goals |= {key: (new[key] / old[key], TOLERANCE) for key in ("install_s", "install_mib", "messages_for_a_set")}
         goals["cut in an edit"] = new["cut_in_edit_s"] / new["cut_s"], 2
     print(json.dumps(found | {"ratios": {name: round(ratio, 5) for name, (ratio, _) in goals.items()}}), flush=True)
     assert all(ratio <= limit for ratio, limit in goals.values()), goals

@@ -7,25 +7,20 @@ Each scenario has a network of its own. Ends with one JSON object; exits 0 only 
 """
 
 import json
-import os
 import subprocess
 import time
-from pathlib import Path
 
 import sandbox
-from baton import find_baton, wait_until
+from baton import wait_until
 from harness import (
     LONG_LEASES,
     Datagrams,
     Line,
     Net,
-    Ping,
     add_bridge,
-    await_newest_level,
     kill,
     lost,
     ofctl,
-    reconnect_quickly,
     running_cluster,
 )
 from mininet.topo import LinearTopo
@@ -36,7 +31,6 @@ LISTS = [
     [{"allow": "udp,tp_dst=70"}, {"deny": "udp,tp_dst=69"}, {"allow": "udp"}],
     [{"deny": "tcp"}, {"allow": "udp,tp_dst=70"}, {"allow": "udp,tp_dst=71"}, {"deny": "udp"}],
 ]
-RELEASE_0_2 = "8a06a6d"
 
 
 # scenario(short, waits, tls)
@@ -225,45 +219,6 @@ def try_downgrade():
         assert denied.stop()[1] == [0]
         declare(net.cluster, {"switches": SWITCHES, "rules": []})
         wait_until("port 69", lambda: Datagrams(h1, h3.IP(), [h3], count=1, port=69).wait() == (1, [1]))
-
-
-# scenario(long, waits, tls)
-def try_upgrade():
-    """A cluster of release 0.2 with rules and VLANs upgrades under traffic, and nothing denied passes."""
-    newest, named = find_baton(), os.environ.get("BATON")
-    os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE_0_2], text=True).strip()
-    with Net(LinearTopo(2, 2), LONG_LEASES + "[openflow]\ntable = 1\n", wait_for_hosts=False) as net:
-        os.environ["BATON"] = named or newest
-        cluster, sender, receiver, stranger = net.cluster, net["h1s1"], net["h1s2"], net["h2s2"]
-        reconnect_quickly()
-        file = {"switches": {name: {"ports": ["port=1,tag=10", "port=2,tag=20"]} for name in ("s1", "s2")}, "rules": LISTS[0]}
-        declare(cluster, file)
-        wait_until("the link", lambda: len(cluster.ask("link", "list")["links"]) == 2)
-        wait_until("the hosts", lambda: not lost(sender, receiver.IP(), 1))
-        wait_until("the file", lambda: Datagrams(sender, receiver.IP(), [receiver], count=1, port=69).wait() == (1, [0]) and lost(sender, stranger.IP(), 1))
-        assert not lost(sender, receiver.IP(), 2)
-        denied = [Datagrams(sender, to, [], [host], 0.005, port=port) for to, host, port in ((receiver.IP(), receiver, 69), ("10.255.255.255", stranger, 70))]
-        ping, cluster.baton = Ping(sender, receiver.IP()), newest
-        for node in (1, 2, 3):
-            cluster.processes[node].terminate()
-            cluster.processes[node].wait()
-            cluster.start_node(node)
-            wait_until("a healthy cluster", lambda: cluster.call("wait", "--for", "healthy")[0] == 0)
-            if node == 1:
-                declare(cluster, file)
-        await_newest_level(cluster)
-        assert cluster.ask("forwarding") == {"forwarding": "reactive"}
-        gone, ping = {"restarts": ping.stop()}, Ping(sender, receiver.IP())
-        apply(cluster, {**file, "rules": LISTS[1]})
-        wait_until("the old rules to go", lambda: "udp" not in ofctl("dump-flows", "s1", "table=0"))
-        gone["rules"], ping = ping.stop(), Ping(sender, receiver.IP())
-        cluster.ask("forwarding", "switched")
-        wait_until("switched mode", lambda: {it["forwarding"] for it in cluster.switches().values()} == {"switched"})
-        results, gone["mode"] = [stream.stop() for stream in denied], ping.stop()
-        assert all(sent > 0 and received == [0] for sent, received in results) and not any(gone.values()), (results, gone)
-        declare(cluster, {"switches": file["switches"]}, "--prune")
-        wait_until("port 69", lambda: Datagrams(sender, receiver.IP(), [receiver], count=1, port=69).wait() == (1, [1]))
-        return {"denied": [sent for sent, _ in results]}
 
 
 # scenario(long, busy)

@@ -1,26 +1,23 @@
 #!/usr/bin/env python3
 """Random sites get the same flows, groups and meters as with the last release, and an upgrade rewrites none of them.
 
-    sudo python3 testbed/mininet/same_tables.py [SEED...] [--first SEED] [--sites 20] [--release COMMIT]
+    sudo python3 testbed/mininet/same_tables.py [SEED...] [--first SEED] [--sites 20]
 
 The release sets a site up, and is upgraded node by node, while its switches move between the releases in both directions.
 Then the switches lose everything, and the new nodes fill them again.
-From release 0.4, the rise to level 5 changes flows: it adds some, and gives those with several paths another hash.
-The rise to level 6 changes the flows that look at lengths if no gateway has an `mtu`.
 Ends with one JSON object; exits 0 only if all is well.
 """
 
 # At site 4, the removal of a middlebox changes the flows of the rules. Site 26 has several paths.
-# scenario(short, waits): 4 26
+# scenario(short, waits): 4
 # scenario(long, waits)
-# scenario(long, waits): --release b72aab77
+# scenario(long, waits): 26
 
 import argparse
 import json
 import os
 import random
 import re
-import subprocess
 import time
 from collections import Counter
 from pathlib import Path
@@ -32,25 +29,16 @@ from harness import (
     await_newest_level,
     ofctl,
     reconnect_quickly,
+    released_baton,
     running_cluster,
-    vsctl,
 )
 from sites import Trial, ip
 
-RELEASE = "0178b95d"
-RELEASE_0_4 = "b72aab77"
 # A flow's age has milliseconds, and Open vSwitch reads its clock once for many flows.
 AGE_ERROR_S = 0.05
 # docs/network.md: "A switch that changes to reactive mode keeps the pipeline's two meters. No flow uses them then, and Baton does not restore them."
 PIPELINE_METERS = ("meter=47729 ", "meter=47730 ")
 STAGES_OF_RULES = re.compile("cookie=0xba02[1-5]")
-# The paths of fragments, echoes in table 0, and the flows that take requests for a virtual address to the switch of their router.
-OF_FIFTH_LEVEL = re.compile(r"bundle_load\(symmetric_l3,|table=0,.*dl_dst=03:ba:70:00:00:0[12]|dl_src=02:ba:5e:00:00:02|table=226,.*reg14=0x[12]\b|table=224,.*reg15=0/0x20000000")
-# With OpenFlow 1.5, a node of the releases writes these flows again whenever it gets a switch.
-MISREAD = r"ct\(commit,.*exec\(.*move:"
-# A node of the releases deletes the table-miss flow and adds it again, if it gets a switch soon after a change of VLANs.
-TABLE_MISS = r"cookie=0x6261746f6e000001,.* priority=0 "
-OF_SIXTH_LEVEL = re.compile(r"check_pkt_larger|reg15=0x10000000/|dl_dst=02:ba:7[12]:")
 
 
 def main() -> None:
@@ -58,74 +46,57 @@ def main() -> None:
     parser.add_argument("seeds", nargs="*", type=int, metavar="SEED", help="in place of --first and --sites")
     parser.add_argument("--first", type=int, default=1)
     parser.add_argument("--sites", type=int, default=20)
-    parser.add_argument("--release", choices=(RELEASE, RELEASE_0_4), default=RELEASE)
     options = parser.parse_args()
     sandbox.enter()
     Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
     newest, counts = find_baton(), Counter()
-    os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", options.release], text=True).strip()
+    os.environ["BATON"] = released_baton()
     for seed in options.seeds or range(options.first, options.first + options.sites):
         with running_cluster(3, LONG_LEASES) as cluster:
-            # The releases drop replies on the paths that they choose past a switch with a stateful list of its own.
-            trial = Trial(random.Random(seed), cluster, Counter(), has_own_lists=False)
+            trial = Trial(random.Random(seed), cluster, Counter())
             try:
-                counts.update(compare(trial, options.release, newest))
+                counts.update(compare(trial, newest))
             except (AssertionError, Failure) as error:
-                raise SystemExit(f"{error}\nreplay: testbed/mininet/same_tables.py --first {seed} --sites 1 --release {options.release}") from error
+                raise SystemExit(f"{error}\nreplay: testbed/mininet/same_tables.py --first {seed} --sites 1") from error
             trial.take_down()
     assert all(counts[kind] for kind in ("flows", "groups", "meters")), f"some kinds of objects were never compared: {counts}"
     print(json.dumps(dict(sorted(counts.items()))), flush=True)
 
 
-def compare(trial: Trial, release: str, newest: str) -> Counter:
+def compare(trial: Trial, newest: str) -> Counter:
     """Returns how many objects of each kind were compared."""
     trial.build()
     reconnect_quickly()
-    # Without any `mtu`, release 0.4 limits routed packets to 1,500 bytes, and this one does not (CHANGELOG.md).
-    trial.edit(names_mtu=release == RELEASE_0_4)
+    trial.edit()
     trial.move_a_switch()
     trial.announce()
     add_services(trial)
     trial.cluster.ask("group", "add", "s1", "group_id=1,type=select,bucket=output:1,bucket=output:2")
     trial.cluster.ask("meter", "add", "s1", "meter=1,kbps,band=type=drop,rate=1000")
     trial.cluster.ask("flow", "add", "s1", "priority=7,udp,tp_dst=7,actions=meter:1,group:1")
-    # An owner of 0.4 keeps its flow for frames in transit when its switch gets a middlebox. The next owner removes it, in any release.
-    move_all(trial.cluster)
     released, since = settled(trial.switches), time.monotonic()
     upgrade(trial.cluster, newest, (1, 2))
     await_tables(trial.switches, released, "the upgrade of two nodes")
-    by_release = re.compile(f"{TABLE_MISS}|{MISREAD}" if "OpenFlow15" in vsctl("get", "bridge", "s1", "protocols") else TABLE_MISS)
-    assert not (rewritten := written_since(trial.switches, since, by_release)), f"the upgrade has rewritten {rewritten}"
+    assert not (rewritten := written_since(trial.switches, since)), f"the upgrade has rewritten {rewritten}"
     upgrade(trial.cluster, newest, (3,))
-    raised = settled(trial.switches)
-    changed = beyond_fifth_level(released, raised) if release == RELEASE_0_4 else list(released ^ raised)
-    if not any("mtu" in gateway for gateway in trial.file["gateways"]):
-        changed = [it for it in changed if not OF_SIXTH_LEVEL.search(it[2])]
-    changed += [(switch, flow) for switch, flow in written_since(trial.switches, since, by_release) if (switch, "flows", flow) in released]
+    changed = released ^ settled(trial.switches)
     assert not changed, f"the new level has changed {changed}"
-    since = time.monotonic()
     move_all(trial.cluster)
-    assert not (rewritten := written_since(trial.switches, since)), f"a move has rewritten {rewritten}"
+    assert not (rewritten := written_since(trial.switches, since)), f"the new level or a move has rewritten {rewritten}"
     for switch in trial.switches:
         for command in ("del-groups", "del-meters", "del-flows"):
             ofctl(command, switch)
-    used = {it for it in raised if trial.file["forwarding"] == "switched" or not it[2].startswith(PIPELINE_METERS)}
+    used = {it for it in released if trial.file["forwarding"] == "switched" or not it[2].startswith(PIPELINE_METERS)}
     await_tables(trial.switches, used, "the loss of all objects")
     if "chains" in trial.file["apps"]:
         remove_chains(trial)
     return Counter(["sites", trial.file["forwarding"], *trial.file["apps"], *(kind for _, kind, _ in released)])
 
 
-def beyond_fifth_level(released: set, raised: set) -> list:
-    """Returns the differences that the rise to level 5 does not explain."""
-    rehashed = lambda objects: {(*it[:2], re.sub(r"cookie=\w+(.*bundle_load\()(eth_src|symmetric_l4)(,\d+,hrw)", r"\1\3", it[2])) for it in objects}
-    return [it for it in rehashed(released) ^ rehashed(raised) if not OF_FIFTH_LEVEL.search(it[2])]
-
-
-def written_since(switches: list[str], since: float, ignored: re.Pattern | None = None) -> list[tuple[str, str]]:
+def written_since(switches: list[str], since: float) -> list[tuple[str, str]]:
     """A group or a meter that is deleted takes its flows with it, so their ages show that too."""
     elapsed = time.monotonic() - since - AGE_ERROR_S
-    return [flow for flow, age in ages(switches).items() if age < elapsed and not (ignored and ignored.search(flow[1]))]
+    return [flow for flow, age in ages(switches).items() if age < elapsed]
 
 
 def add_services(trial: Trial) -> None:

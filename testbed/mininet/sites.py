@@ -90,7 +90,7 @@ def main():
 class Trial:
     """One site. A plain one has only what reactive forwarding can do."""
 
-    def __init__(self, chance, cluster, counts, datapath="netdev", has_own_lists=True):
+    def __init__(self, chance, cluster, counts, datapath="netdev"):
         self.chance, self.cluster, self.counts, self.datapath = chance, cluster, counts, datapath
         # Its own generator leaves the other draws of a seed as they are.
         self.fate, self.muted = random.Random(str(chance.getstate())), []
@@ -99,8 +99,8 @@ class Trial:
         self.switches = [f"s{n}" for n in range(1, chance.randint(1, 5) + 1)]
         pairs = [(chance.choice(self.switches[:n]), switch) for n, switch in enumerate(self.switches) if n]
         pairs += [chance.sample(self.switches, 2) for _ in range(chance.choice((0, 0, 1, 3)) if pairs else 0)]
-        self.has_own_lists, self.renewed_at = has_own_lists, time.monotonic()
-        self.has_spines = has_own_lists and len(self.switches) == 4 and not self.is_plain and self.fate.random() < 0.7
+        self.renewed_at = time.monotonic()
+        self.has_spines = len(self.switches) == 4 and not self.is_plain and self.fate.random() < 0.7
         if self.has_spines:
             pairs = [("s1", "s2"), ("s1", "s3"), ("s2", "s4"), ("s3", "s4")]
         self.cables = [((one, port), (other, port)) for port, (one, other) in enumerate(pairs, EDGE_PORTS + 1)]
@@ -302,7 +302,7 @@ class Trial:
         assert reply.status == 200, body
         return body
 
-    def edit(self, names_mtu: bool = False):
+    def edit(self):
         """Changes some VLANs and rules, moves a host, and applies the file."""
         chance, file = self.chance, self.file
         self.settings[chance.choice(self.edges)] = chance.choice(SETTINGS)
@@ -320,8 +320,6 @@ class Trial:
         file["gateways"] = [{"vlan": vlan, "address": it} for vlan in routed for it in (f"10.0.{vlan}.1/24", f"fd00:{vlan}::1/64")]
         for gateway in file["gateways"][2:] if self.draws(0.5) else ():
             gateway["mtu"] = 1280
-        for gateway in file["gateways"][:2] if names_mtu else ():
-            gateway["mtu"] = 1500
         routers = [host for host in self.hosts if host.vlan in routed][:1]
         file["routes"] = [{"to": to, "via": via} for host in routers for (to, _), via in zip(REMOTE, host.addresses)]
         file["sets"] = {name: [it for host in chance.sample(self.hosts, 2) for it in host.addresses] for name in ("red", "blue")}
@@ -337,7 +335,7 @@ class Trial:
             # Either switch of a segment may route the frames of its host.
             is_tree = len(self.cables) < len(self.switches)
             own["rules"] = chance.choice([[], [], [by_port], [self.random_rule()] if is_tree else []])
-            if self.has_own_lists and self.fate.random() < 0.3 + 0.5 * self.has_spines:
+            if self.fate.random() < 0.3 + 0.5 * self.has_spines:
                 own["rules"].append({"deny": {"from": f"203.0.113.{switch[1:]}"}})
         self.cluster.ask("apply", "-f", self.save(file), "--prune")
         self.counts["edits"] += 1

@@ -3,22 +3,19 @@
 import os
 import select
 import socket
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from statistics import median
 from unittest.mock import patch
 
 from baton import find_baton, wait_until
-from demos.site import ROOT, raw, spawn
-from harness import ofctl, running_cluster
-from same_tables import RELEASE, RELEASE_0_4, upgrade
+from demos.site import raw, spawn
+from harness import released_baton, running_cluster
+from same_tables import upgrade
 
 from .campus import Campus, carries, receive, run
 from .rules import STATEFUL
 
-# Release 0.3, whose services are declared flows.
-WITH_DECLARED_SERVICES = "018b657e"
 VIRTUAL = "10.0.10.100", "fd00:10::100"
 
 
@@ -160,15 +157,10 @@ def boxes(_):
         empty.ask("apply", "-f", str(exported))
 
 
-def upgraded(is_short: bool) -> None:
+def upgraded(_):
     """Connections under stateful rules, to a virtual address and through a chain, outlast an upgrade."""
-    for release in (RELEASE,) if is_short else (RELEASE, RELEASE_0_4, WITH_DECLARED_SERVICES):
-        upgrade_from(release)
-
-
-def upgrade_from(release: str) -> None:
-    newest, released = find_baton(), subprocess.check_output([ROOT / "testbed/released.sh", release], text=True).strip()
-    with patch.dict(os.environ, BATON=released), Campus("h1-s1 h2-s2 a-s2 a-s2 s1-s2", h1=10, h2=10) as net:
+    newest = find_baton()
+    with patch.dict(os.environ, BATON=released_baton()), Campus("h1-s1 h2-s2 a-s2 a-s2 s1-s2", h1=10, h2=10) as net:
         chains = {"functions": {"a": {"in": "s2:2", "out": "s2:3"}}, "classes": [{"name": "web", "match": "tcp,tp_dst=81", "through": ["a"]}]}
         web = {"address": "10.0.10.100:80", "backends": ["10.0.10.2"], "check": False}
         net.declare(gateways=[], rules=[{"allow": {"from": "10.0.10.1"}}], **STATEFUL)
@@ -181,13 +173,7 @@ def upgrade_from(release: str) -> None:
             while not wait([upgrading], 0.05).done:
                 assert all(carries(*it, 3_000) for it in busy)
             upgrading.result()
-
-        def is_converted():
-            assert all(carries(*it, 3_000) for it in busy)
-            return not any("cookie=0xba01" in ofctl("dump-flows", it.name) for it in net.switches)
-
-        wait_until("the entries of services in place of their flows", is_converted, 90)
-        assert all(carries(*it) for it in idle + busy) and "4094" not in str(net.cluster.ask("export"))
+        assert all(carries(*it) for it in idle + busy)
         wait_until("health", net.cluster.is_healthy)
 
 
