@@ -1,25 +1,24 @@
 #!/usr/bin/env python3
 """This build starts on the data of a release, while the switches have the flows, groups and meters that the release has left.
 
-    sudo testbed/mininet/old_tables.py VERSION...
+    sudo testbed/mininet/old_tables.py FIXTURE...     such as 0.6/site
     sudo testbed/mininet/old_tables.py --freeze       runs the last release, and writes its fixture
 
 Connections from before the start go on, no denied datagram passes, and switched mode loses no ping.
 The tables end as this build writes them into empty switches.
-A fixture is a file testbed/tests/data/releases/VERSION/site*.tar.gz. It has one node's data, the tables, and a `Plan`.
+A fixture is a file testbed/tests/data/releases/FIXTURE.tar.gz. It has one node's data, the tables, and a `Plan`.
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# Release 0.2 has declared its rules as flows, and release 0.3 its services.
-# scenario(short, waits): 0.2 0.3 0.6
-# scenario(long, waits): 0.1 0.4 0.5
+# Release 0.2 has declared its rules as flows, and release 0.3 its services. It has no site with both chains and gateways.
+# scenario(short, waits): 0.2/site 0.3/site 0.6/site
+# scenario(long, waits): 0.1/site 0.3/site-routed 0.4/site 0.5/site
 
 import argparse
 import json
 import os
 import re
 import subprocess
-import tarfile
 import tempfile
 import urllib.request
 from collections.abc import Iterator
@@ -72,31 +71,25 @@ class Plan(NamedTuple):
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("versions", nargs="*", metavar="VERSION")
-    parser.add_argument("--freeze", action="store_true")
+    choice = parser.add_mutually_exclusive_group(required=True)
+    choice.add_argument("fixtures", nargs="*", default=[], metavar="FIXTURE")
+    choice.add_argument("--freeze", action="store_true")
     options = parser.parse_args()
-    if options.freeze == bool(options.versions):
-        parser.error("name either versions or --freeze")
     sandbox.enter()
     os.environ["PYTHONPATH"] = str(ROOT / "python/src")
     Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
-    found = {}
+    found = {name: say(name) or check(FIXTURES / f"{name}.tar.gz") for name in options.fixtures}
     if options.freeze:
         os.environ["BATON"] = released_baton()
         version = re.search(r"\d+\.\d+", subprocess.check_output([os.environ["BATON"], "--version"], text=True))[0]
         found[version] = freeze(NEWEST, FIXTURES / version / "site.tar.gz")
-    for version in options.versions:
-        fixtures = sorted((FIXTURES / version).glob("site*.tar.gz"))
-        assert fixtures, f"release {version} has no fixture in {FIXTURES}"
-        found |= {str(fixture.relative_to(FIXTURES)): say(fixture) or check(fixture) for fixture in fixtures}
     print(json.dumps(found), flush=True)
 
 
 def check(fixture: Path) -> dict[str, int]:
     """Returns how many objects the release has left, how many of them have changed or gone, and how many pings were lost."""
     folder = Path(tempfile.mkdtemp())
-    with tarfile.open(fixture) as archive:
-        archive.extractall(folder)
+    subprocess.run(["tar", "--extract", "--file", fixture], cwd=folder, check=True)
     plan = Plan(**json.loads((folder / "plan.json").read_text()))
     with FrozenSite(plan, folder) as net:
         net.load_tables()
@@ -181,21 +174,24 @@ class FrozenSite(Campus):
             switch.batch = False
             switch.start([])
             switch.disable_checksum_offload()
-            # The first controller empties the tables, so it is set before they are loaded.
-            vsctl("set-controller", switch.name, f"tcp:127.0.0.1:{self.cluster.openflow_port(1)}")
-        reconnect_quickly()
+            # A switch empties its tables when it gets its first controller, so it has one from the start. Nothing listens there.
+            vsctl("set-controller", switch.name, "tcp:127.0.0.1")
         return self
 
     def start_node(self) -> None:
+        """Starts the node, and connects all switches at once."""
         self.cluster.start_node(1)
+        wait_until("the node", lambda: self.cluster.call("switch", "list")[0] == 0)
+        target = f"tcp:127.0.0.1:{self.cluster.openflow_port(1)}"
+        vsctl(*(word for name in self.names for word in ("--", "set-controller", name, target)))
+        reconnect_quickly()
         wait_until("a healthy node", self.cluster.is_healthy)
         wait_until("every switch", lambda: [switch["connected"] for switch in self.cluster.switches().values()] == [[1]] * len(self.names))
         await_newest_level(self.cluster)
 
     def stop_node(self) -> None:
-        process = self.cluster.processes[1]
-        process.terminate()
-        process.wait()
+        self.cluster.processes[1].terminate()
+        self.cluster.processes[1].wait()
 
     def start_middlebox(self) -> None:
         """Without the flows of its chain, a middlebox would be a loop."""
