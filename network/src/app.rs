@@ -23,7 +23,7 @@ pub struct Context<'a> {
     pub probed: bool,
     /// Links between switches, as the cluster knows them.
     pub topology: &'a Topology,
-    /// Hosts of the whole network, if nodes exchange them.
+    /// Hosts of the whole network. Without them, a switch learns addresses as a bridge does.
     pub directory: Option<&'a Directory>,
     /// VLANs by port.
     pub vlans: &'a Vlans,

@@ -104,6 +104,8 @@ struct Bench {
 }
 
 const SELF: u64 = 1;
+/// The probes of one round: an LLDP frame and a broadcast probe by each port.
+const ROUND: usize = 8;
 
 impl Bench {
     /// Returns a switch that has just got its first owner.
@@ -249,8 +251,12 @@ fn an_owner_asks_for_misses_and_probes_every_port() {
     assert_eq!(miss.instructions[..], [Instruction::apply_actions(asks)]);
     assert!(miss.fields.fields().is_empty());
     let probes = packet_outs(&commands);
-    assert_eq!(probes.len(), 4, "again, though it has just probed: the switch may be a new one");
-    for (probe, number) in probes.into_iter().zip(1..) {
+    assert_eq!(
+        probes.len(),
+        ROUND,
+        "again, though it has just probed: the switch may be a new one"
+    );
+    for (probe, number) in probes.into_iter().step_by(2).zip(1..) {
         assert_eq!(output_ports(&probe.actions), [number]);
         let lldp::Lldp::Ours(signed) = lldp::decode(&probe.data) else { panic!("{probe:?}") };
         assert_eq!((signed.origin.dpid, signed.origin.port), (Dpid(SELF), PortNo(number)));
@@ -279,11 +285,11 @@ fn ports_that_may_hide_a_loop_are_probed_often_and_others_now_and_then() {
         bench.pass(Duration::from_millis(100));
         probes.push(packet_outs(&bench.tick()).len());
     }
-    assert_eq!(probes[..4], [4; 4]);
-    assert_eq!(probes[4], 4, "they take part from now on");
-    assert_eq!(probes[5..].iter().sum::<usize>(), 2 * 4, "every 3 s");
+    assert_eq!(probes[..4], [ROUND; 4]);
+    assert_eq!(probes[4], ROUND, "they take part from now on");
+    assert_eq!(probes[5..].iter().sum::<usize>(), 2 * ROUND, "every 3 s");
     assert_eq!(packet_outs(&bench.set_port(2, false)), Vec::<&PacketOut>::new());
-    assert_eq!(answered(&bench.set_port(2, true)), [2], "at once when it comes up");
+    assert_eq!(packet_outs(&bench.set_port(2, true)).len(), 2, "at once when it comes up");
 }
 
 #[test]
@@ -389,13 +395,11 @@ fn a_link_that_the_cluster_does_not_take_blocks_its_port_only_for_so_long() {
 }
 
 #[test]
-fn a_link_outside_the_tree_neither_floods_nor_learns() {
+fn nothing_is_flooded_by_a_cable_outside_the_tree() {
     let mut bench = Bench::settled();
     bench.topology = Topology::new([link(2, 1, SELF, 3), link(2, 2, SELF, 4)]);
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3]);
-    assert_eq!(bench.broadcast(4, 9), []);
-    assert_eq!(bench.dropped(DropReason::Blocked), 1);
-    assert_eq!(answered(&bench.send(1, host(1), host(9))), [2, 3], "9 is not known");
+    assert_eq!(answered(&bench.broadcast(4, 9)), [1, 2, 3], "its sender has another topology");
 }
 
 #[test]
@@ -483,7 +487,8 @@ fn an_address_behind_a_switch_that_is_now_elsewhere_is_forgotten() {
     bench.broadcast(1, 9);
     bench.topology = Topology::new([link(SELF, 1, 2, 1), link(2, 2, 3, 1), link(3, 9, 4, 1)]);
     assert_eq!(answered(&bench.send(2, host(2), host(9))), [1], "nothing has moved");
-    bench.topology = Topology::new([link(SELF, 1, 2, 1), link(SELF, 3, 3, 1)]);
+    bench.topology =
+        Topology::new([link(SELF, 1, 2, 1), link(SELF, 3, 3, 1)]).after(&bench.topology);
     let commands = bench.send(2, host(2), host(9));
     assert_eq!(answered(&commands), [1, 3, 4]);
     assert!(flow_mods(&commands).iter().any(|delete| delete.out_port == PortNo(1)));
@@ -499,7 +504,7 @@ fn the_next_owner_knows_what_the_last_one_knew_and_holds_nothing_down() {
     target.app.import(&state).expect("it was just exported");
     assert_eq!(answered(&target.send(2, host(2), host(1))), [1]);
     assert_eq!(answered(&target.broadcast(2, 2)), [1, 3, 4]);
-    assert_eq!(packet_outs(&target.tick()).len(), 4, "it probes as soon as it can");
+    assert_eq!(packet_outs(&target.tick()).len(), ROUND, "it probes as soon as it can");
 }
 
 #[test]
@@ -731,7 +736,7 @@ fn a_port_that_is_restricted_is_no_link_and_takes_nothing_from_the_switch_behind
             .into_iter()
             .flat_map(|probe| output_ports(&probe.actions))
             .collect();
-        assert_eq!(probed, [1, 2, 4], "{config:?}");
+        assert_eq!(probed, [1, 1, 2, 2, 4, 4], "{config:?}");
         assert_eq!(packet_outs(&bench.broadcast(3, 9)), Vec::<&PacketOut>::new(), "{config:?}");
         assert_eq!(answered(&bench.broadcast(1, 1)), [2, 4], "{config:?}");
     }
@@ -764,23 +769,15 @@ fn what_was_behind_a_port_that_goes_down_is_reported_to_all() {
 }
 
 #[test]
-fn broadcast_probes_are_sent_and_accepted_only_where_all_nodes_know_of_segments() {
+fn a_broadcast_probe_finds_a_path_through_a_segment() {
     let path = link(2, 1, SELF, 3);
-    let mut old = Bench::settled();
-    assert_eq!(old.broadcast_probe(path), []);
-    assert_eq!(old.dropped(DropReason::Reserved), 1);
-    let mut new = Bench::settled();
-    new.topology = Topology::with_segments([], []);
-    assert_eq!(new.broadcast_probe(path), [Command::Tell(AppEvent::PathSeen(path))]);
-    assert_eq!(answered(&new.broadcast(1, 1)), [2, 4], "until the cluster knows it");
-    new.topology = Topology::with_segments([], [path]);
-    assert_eq!(answered(&new.broadcast(1, 1)), [2, 3, 4], "the segment joins the two");
-    new.pass(Duration::from_secs(3));
-    assert_eq!(
-        packet_outs(&new.tick()).len(),
-        8,
-        "an LLDP frame and a broadcast probe by each port"
-    );
-    new.pass(LINK_AGE);
-    assert!(new.tick().contains(&Command::Tell(AppEvent::PathLost(path))));
+    let mut bench = Bench::settled();
+    assert_eq!(bench.broadcast_probe(path), [Command::Tell(AppEvent::PathSeen(path))]);
+    assert_eq!(answered(&bench.broadcast(1, 1)), [2, 4], "until the cluster knows it");
+    bench.topology = Topology::with_segments([], [path]);
+    assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4], "the segment joins the two");
+    bench.pass(Duration::from_secs(3));
+    assert_eq!(packet_outs(&bench.tick()).len(), ROUND);
+    bench.pass(LINK_AGE);
+    assert!(bench.tick().contains(&Command::Tell(AppEvent::PathLost(path))));
 }

@@ -6,7 +6,7 @@
 
 use migration::Protocol;
 use migration::delivery::Delivery;
-use state::Level;
+
 use testbed::verbs::sim::{Options, Outcome, campaign};
 use worlds::sim::{self, Fault, Scenario};
 

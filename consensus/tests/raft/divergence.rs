@@ -3,7 +3,7 @@
 use crate::harness::{Cluster, LinkFault, has, numbered, until, wait};
 use consensus::{Archive, Failed, diverged_in};
 use migration::NodeId;
-use state::{Command, Level, Op, Origin};
+use state::{Command, Origin};
 use std::time::Duration;
 use std::{fs, process};
 
@@ -12,6 +12,8 @@ async fn a_leader_that_ends_during_a_write_keeps_it_in_a_file() {
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     let node = cluster.node(leader).clone();
+    // The first request raises the level, with an entry of its own.
+    node.propose(numbered(100)).await.unwrap();
     let before = node.last_entry();
     cluster.damage(LinkFault::LargePacketsLost(leader));
     tokio::select! {
@@ -35,8 +37,7 @@ async fn a_snapshot_of_another_history_replaces_no_acknowledged_change() {
     let mut cluster = Cluster::tuned(3, |config| config.snapshot_every = 10).await;
     let leader = cluster.leader().await;
     let (set_back, behind) = (leader % 3 + 1, (leader + 1) % 3 + 1);
-    let raise = Command { op: Op::Raise(Level::FIFTH), ..numbered(0) };
-    cluster.node(leader).propose(raise).await.unwrap();
+    cluster.node(leader).propose(numbered(100)).await.unwrap();
     cluster.stop(set_back).await;
     let (data, copy) = (cluster.dir(set_back), cluster.dir(9));
     assert!(process::Command::new("cp").arg("-a").args([&data, &copy]).status().unwrap().success());

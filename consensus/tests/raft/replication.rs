@@ -150,10 +150,11 @@ async fn an_observer_sees_each_change_once_in_order() {
     cluster.run_observed(1, observer).await;
     for n in 0..20 {
         cluster.node(1).propose(numbered(100 + n)).await.unwrap();
-        assert_eq!(seen.lock().unwrap().len() as u64, n + 1, "before the proposal returns");
+        // The first change is the raise of the level.
+        assert_eq!(seen.lock().unwrap().len() as u64, n + 2, "before the proposal returns");
     }
     let numbers: Vec<_> = seen.lock().unwrap().iter().map(|(nodes, _)| *nodes).collect();
-    assert_eq!(numbers, (1..=20).collect::<Vec<_>>());
+    assert_eq!(numbers, (0..=20).collect::<Vec<_>>());
     cluster.stop_all().await;
 }
 

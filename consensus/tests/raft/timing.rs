@@ -2,7 +2,7 @@
 
 use super::harness::{Cluster, numbered, until, wait};
 use migration::NodeId;
-use state::{Command, LeaseTiming, Level, Op};
+use state::{Command, LeaseTiming, Op};
 use std::time::Duration;
 
 /// The follower is cut off with a long lease. Its leader resigns, and the next one shortens the timing.
@@ -11,9 +11,7 @@ async fn a_long_lease_ends_before_its_node_is_found_dead_though_the_timing_shrin
     let cluster = Cluster::tuned(3, |it| it.shrink_after = Duration::from_millis(600)).await;
     let (first, cut_off) = (cluster.leader().await, cluster.follower().await);
     let long = LeaseTiming { version: 1, lease_ms: 4_800, detect_ms: 6_000 };
-    for op in [Op::Raise(Level::THIRD), Op::Retime(long)] {
-        cluster.node(first).propose(Command { op, ..numbered(0) }).await.unwrap();
-    }
+    cluster.node(first).propose(Command { op: Op::Retime(long), ..numbered(0) }).await.unwrap();
     let lease = cluster.node(cut_off).lease();
     until("a long lease", || lease.remaining() > Duration::from_secs(3)).await;
     cluster.isolate(cut_off, true);

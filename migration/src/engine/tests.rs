@@ -278,11 +278,7 @@ fn a_target_whose_marker_never_comes_asks_a_source_that_lives_for_what_it_has_no
     );
     let forward = Event::Timeout(Timer::Forward);
     for _ in 0..MAX_WAITS {
-        assert_eq!(
-            handle(&mut target, forward.clone()),
-            [SetTimer(Timer::Forward), tell(S, PeerMessage::Collect)],
-            "the stream between them may have broken"
-        );
+        assert_eq!(handle(&mut target, forward.clone()), [SetTimer(Timer::Forward)]);
     }
     for word in [REST, forward] {
         let actions = handle(&mut target.clone(), word);

@@ -6,7 +6,7 @@
 //!
 //! - Nodes exchange the hosts at their switches ([`Directory`](crate::Directory)). A frame takes a shortest path ([`Paths`]), and ARP
 //!   and neighbour requests for known hosts are not flooded (`proxy_arp`).
-//! - Where foreign bridges join switches, or the cluster has a level-1 node, each switch learns addresses on the tree's ports.
+//! - Where foreign bridges join switches, each switch learns addresses on the tree's ports.
 //!
 //! A frame leaves by explicit ports in exactly one `OFPT_PACKET_OUT`, or with the flow if the switch has buffered it. Drops are counted
 //! by reason. The same address in two VLANs is two hosts.

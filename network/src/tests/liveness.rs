@@ -45,13 +45,18 @@ fn owner(unattended: &[u64]) -> Bench {
         .with_unattended(unattended.iter().copied().map(Dpid).collect())
         .with_spares([(Dpid(2), [].into())].into());
     let mut bench = Bench { setup, topology, ..Bench::standby(true, HOLD_DOWN) };
-    assert_eq!(failure(&mut bench, SOUND, 50), None);
+    assert_eq!(suspicion(&mut bench, SOUND, 50), None);
     bench
 }
 
 /// Runs so many ticks; returns after how many the cable was declared failed.
 fn failure(bench: &mut Bench, cable: Cable, ticks: u32) -> Option<u32> {
     until(AppEvent::LinkFailed, bench, cable, ticks)
+}
+
+/// Runs so many ticks; returns after how many the cable was suspected.
+fn suspicion(bench: &mut Bench, cable: Cable, ticks: u32) -> Option<u32> {
+    until(AppEvent::LinkSuspected, bench, cable, ticks)
 }
 
 fn until(event: fn(Link) -> AppEvent, bench: &mut Bench, cable: Cable, ticks: u32) -> Option<u32> {
@@ -102,7 +107,7 @@ fn suspicion_while_moving(cable: Cable, term: Duration) -> Option<Duration> {
         answer(&mut bench, cable, &commands);
         let ticks = term.div_duration_f64(TICK) as u32;
         if commands.contains(&Command::Tell(AppEvent::LinkSuspected(incoming())))
-            || until(AppEvent::LinkSuspected, &mut bench, cable, ticks).is_some()
+            || suspicion(&mut bench, cable, ticks).is_some()
         {
             return Some(bench.now - began);
         }
@@ -112,19 +117,21 @@ fn suspicion_while_moving(cable: Cable, term: Duration) -> Option<Duration> {
 }
 
 #[test]
-fn a_cable_fails_when_its_port_has_received_nothing_for_a_second() {
-    let ticks = failure(&mut owner(&[]), DEAD, 100).unwrap();
+fn a_silent_cable_is_suspected_after_a_second_and_fails_five_seconds_later() {
+    let mut bench = owner(&[]);
+    let ticks = suspicion(&mut bench, DEAD, 100).unwrap();
     assert!((10..=22).contains(&ticks), "{ticks}");
+    assert_eq!(failure(&mut bench, DEAD, 100), Some(50));
 }
 
 #[test]
-fn a_full_link_a_silent_switch_and_a_stalled_node_fail_no_cable() {
-    assert_eq!(failure(&mut owner(&[]), Cable { echoes: false, ..SOUND }, 300), None);
-    assert_eq!(failure(&mut owner(&[]), Cable { replies: false, ..DEAD }, 300), None);
+fn a_full_link_a_silent_switch_and_a_stalled_node_raise_no_suspicion() {
+    assert_eq!(suspicion(&mut owner(&[]), Cable { echoes: false, ..SOUND }, 300), None);
+    assert_eq!(suspicion(&mut owner(&[]), Cable { replies: false, ..DEAD }, 300), None);
     let mut stalled = owner(&[]);
     for _ in 0..5 {
         stalled.pass(20 * TICK);
-        assert_eq!(failure(&mut stalled, DEAD, 1), None);
+        assert_eq!(suspicion(&mut stalled, DEAD, 1), None);
     }
 }
 
@@ -134,7 +141,7 @@ fn the_way_to_a_switch_without_a_controller_needs_echoes() {
 }
 
 #[test]
-fn a_port_that_is_no_longer_live_fails_its_cable_at_once() {
+fn a_port_that_is_no_longer_live_makes_its_cable_suspected_at_once() {
     let mut bench = owner(&[]);
     let status = PortStatus {
         reason: PortReason::MODIFY,
@@ -142,7 +149,7 @@ fn a_port_that_is_no_longer_live_fails_its_cable_at_once() {
     };
     bench.ports.update(&status, bench.now);
     let commands = bench.call(|app, cx, out| app.port_status(cx, &status, out));
-    assert!(commands.contains(&Command::Tell(AppEvent::LinkFailed(incoming()))));
+    assert!(commands.contains(&Command::Tell(AppEvent::LinkSuspected(incoming()))));
 }
 
 #[test]
@@ -150,7 +157,7 @@ fn short_terms_add_up() {
     let mut bench = owner(&[]);
     assert!((0..3).any(|_| {
         bench.app.disowned();
-        failure(&mut bench, DEAD, 7).is_some()
+        suspicion(&mut bench, DEAD, 7).is_some()
     }));
 }
 
@@ -187,8 +194,8 @@ fn the_hosts_of_a_segment_do_not_hide_its_failure() {
     let mut bench = owner(&[]);
     bench.topology = Topology::with_segments([], [incoming(), incoming().reversed()])
         .with_spares([(Dpid(2), [].into())].into());
-    assert_eq!(failure(&mut bench, SOUND, 50), None);
-    assert!(failure(&mut bench, Cable { echoes: false, ..SOUND }, 22).is_some());
+    assert_eq!(suspicion(&mut bench, SOUND, 50), None);
+    assert!(suspicion(&mut bench, Cable { echoes: false, ..SOUND }, 22).is_some());
 }
 
 #[test]
@@ -205,15 +212,8 @@ fn a_flood_that_returns_to_a_failed_segment_is_not_flooded_again() {
 }
 
 #[test]
-fn a_silent_cable_is_suspected_long_before_it_fails() {
-    let mut bench = owner(&[]);
-    assert!(until(AppEvent::LinkSuspected, &mut bench, DEAD, 22).is_some());
-    assert_eq!(failure(&mut bench, DEAD, 100), Some(50));
-}
-
-#[test]
 fn a_cable_that_brings_only_echoes_is_suspected_and_does_not_fail() {
-    assert!(until(AppEvent::LinkSuspected, &mut owner(&[]), SOUND, 100).is_some());
+    assert!(suspicion(&mut owner(&[]), SOUND, 100).is_some());
     assert_eq!(failure(&mut owner(&[]), SOUND, 300), None);
 }
 
@@ -228,7 +228,7 @@ fn a_link_ages_only_while_its_switch_answers() {
 fn the_timeout_slows_the_verdict_or_turns_it_off() {
     let verdicts = [5, 0].map(|seconds| {
         let app = Forwarding::new(0).with_link_timeout(Duration::from_secs(seconds));
-        failure(&mut Bench { app, ..owner(&[]) }, DEAD, 300)
+        suspicion(&mut Bench { app, ..owner(&[]) }, DEAD, 300)
     });
     assert!(matches!(verdicts, [Some(50..=55), None]), "{verdicts:?}");
 }

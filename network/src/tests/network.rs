@@ -38,8 +38,8 @@ pub(super) struct Network {
     /// Topologies in flight to each node, by arrival time.
     updates: BTreeMap<(Duration, u64), (usize, Topology)>,
     topologies: Vec<Topology>,
-    /// Where hosts are, as each node knows; none while nodes do not support segments.
-    directories: Vec<Option<Directory>>,
+    /// Where hosts are, as each node knows.
+    directories: Vec<Directory>,
     /// Host records in flight to each node.
     records: BTreeMap<(Duration, u64), (usize, Arc<HostRecord>)>,
     /// Flapping addresses.
@@ -93,7 +93,7 @@ impl Network {
             lldp_lost_from: Duration::MAX,
             log_delay: vec![Duration::from_millis(10), Duration::from_millis(40)],
             topologies: vec![Topology::default(); 2],
-            directories: vec![None; 2],
+            directories: vec![Directory::default(); 2],
             keys: (0..2).map(|node| keyring(node, 2)).collect(),
             next_ping: PING,
             ..Self::default()
@@ -127,12 +127,6 @@ impl Network {
             network.switches.insert(dpid, switch);
         }
         network
-    }
-
-    /// Gives the nodes a directory of hosts.
-    pub(super) fn with_directories(mut self) -> Self {
-        self.directories.fill(Some(Directory::default()));
-        self
     }
 
     /// Assigns the switches round-robin to nodes with these log delays.
@@ -213,8 +207,7 @@ impl Network {
                 self.topologies[node] = topology.after(&self.topologies[node]);
             } else if record == Some(next) {
                 let (_, (node, record)) = self.records.pop_first().expect("it was looked at");
-                let directory = self.directories[node].as_mut().expect("nodes tell each other");
-                let merged = directory.merge(&record, next);
+                let merged = self.directories[node].merge(&record, next);
                 self.note_displaced(node, merged, record.station);
             } else if unplugged == Some(next) {
                 let (_, (node, stations)) = self.unplugged.pop_first().expect("it was looked at");
@@ -248,7 +241,7 @@ impl Network {
         let mut out = Vec::new();
         let probed = switch.probed;
         let (now, keys) = (self.now, &self.keys[switch.node]);
-        let (directory, vlans) = (self.directories[switch.node].as_ref(), Vlans::none());
+        let (directory, vlans) = (Some(&self.directories[switch.node]), Vlans::none());
         let cx = Context {
             dpid: Dpid(dpid),
             now,
@@ -288,8 +281,8 @@ impl Network {
                 Command::Tell(AppEvent::HostsSilent(stations)) => self.depart(dpid, &stations),
                 Command::Tell(AppEvent::HostSeen(seen)) => {
                     let (node, now_s) = (self.switches[&dpid].node, self.now.as_secs());
-                    let directory = self.directories[node].as_mut().expect("nodes tell each other");
-                    let (merged, record) = directory.observe(Dpid(dpid), &seen, now_s, self.now);
+                    let (merged, record) =
+                        self.directories[node].observe(Dpid(dpid), &seen, now_s, self.now);
                     self.note_displaced(node, merged, seen.station);
                     self.spread_record(node, record);
                 }
@@ -329,8 +322,7 @@ impl Network {
     fn depart(&mut self, dpid: u64, stations: &[Station]) {
         let (node, now_s) = (self.switches[&dpid].node, self.now.as_secs());
         for station in stations {
-            let Some(directory) = &mut self.directories[node] else { return };
-            let record = directory.depart(Dpid(dpid), *station, now_s);
+            let record = self.directories[node].depart(Dpid(dpid), *station, now_s);
             self.spread_record(node, record);
         }
     }

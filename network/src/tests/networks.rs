@@ -10,11 +10,6 @@ const TREE: &[(u64, u64)] = &[(1, 2), (1, 3), (2, 4), (2, 5), (3, 6), (3, 7)];
 const RING: &[(u64, u64)] = &[(1, 2), (2, 3), (3, 4), (4, 1)];
 const MESH: &[(u64, u64)] = &[(1, 2), (1, 3), (1, 4), (2, 3), (2, 4), (3, 4)];
 
-/// Returns the network as level-1 nodes run it, and as others do.
-fn at_both_levels(switches: u64, cables: &[(u64, u64)]) -> [Network; 2] {
-    [Network::new(switches, cables), Network::new(switches, cables).with_directories()]
-}
-
 /// Hosts broadcast every 10 ms for a while; returns how many frames they sent, with numbers from 1.
 fn broadcast(network: &mut Network, switches: u8, time: Duration) -> u32 {
     network.forget_frames();
@@ -189,21 +184,18 @@ fn flows_of_a_cut_cable_do_not_outlive_it() {
 fn a_plain_bridge_between_two_switches_makes_no_loop_and_its_hosts_are_served() {
     // s1 - s2 - s3, and a foreign bridge from s3 back to s1.
     let cables = &[(1, 2), (2, 3), (1, BRIDGE), (3, BRIDGE)];
-    // Until the last defence has blocked a port, both serve the host at the bridge.
-    for (network, copies) in at_both_levels(3, cables).into_iter().zip([2, 1]) {
-        let mut network = network.with_host_at(BRIDGE, 9).settled();
-        let sent = broadcast(&mut network, 3, MS(3_000));
-        assert_eq!(network.most_copies(), copies);
-        assert!(network.hops <= u64::from(sent) * 6, "{} hops", network.hops);
-        network.run(MS(1_000));
-        network.assert_pingall(sent);
-    }
+    let mut network = Network::new(3, cables).with_host_at(BRIDGE, 9).settled();
+    let sent = broadcast(&mut network, 3, MS(3_000));
+    assert_eq!(network.most_copies(), 1);
+    assert!(network.hops <= u64::from(sent) * 6, "{} hops", network.hops);
+    network.run(MS(1_000));
+    network.assert_pingall(sent);
 }
 
 #[test]
 fn of_the_ports_at_a_plain_bridge_the_lowest_serves_it_and_the_others_are_reported() {
     let cables = &[(1, 2), (2, 3), (1, BRIDGE), (3, BRIDGE)];
-    let mut network = Network::new(3, cables).with_directories().settled();
+    let mut network = Network::new(3, cables).settled();
     network.run(MS(2_000));
     let blocked = Loop { port: PortNo(2), behind: LoopCause::Segment(Dpid(1), PortNo(2)) };
     assert_eq!(network.loops, BTreeMap::from([(3, vec![blocked])]));
@@ -215,19 +207,18 @@ fn of_the_ports_at_a_plain_bridge_the_lowest_serves_it_and_the_others_are_report
 
 #[test]
 fn switches_that_only_a_plain_bridge_joins_reach_each_other() {
-    for network in at_both_levels(3, &[(1, BRIDGE), (2, BRIDGE), (3, BRIDGE)]) {
-        let mut network = network.with_host_at(BRIDGE, 9).settled();
-        network.run(MS(1_000));
-        network.assert_pingall(0);
-        assert!(network.loops.values().all(Vec::is_empty), "nothing is blocked");
-    }
+    let mut network =
+        Network::new(3, &[(1, BRIDGE), (2, BRIDGE), (3, BRIDGE)]).with_host_at(BRIDGE, 9).settled();
+    network.run(MS(1_000));
+    network.assert_pingall(0);
+    assert!(network.loops.values().all(Vec::is_empty), "nothing is blocked");
 }
 
 #[test]
 fn a_plain_bridge_that_is_a_loop_in_itself_is_cut_off() {
     // Two bridges with two cables between them, behind s2.
     let cables = &[(1, 2), (2, BRIDGE), (BRIDGE, BRIDGE + 1), (BRIDGE, BRIDGE + 1)];
-    let mut network = Network::new(2, cables).with_directories().settled();
+    let mut network = Network::new(2, cables).settled();
     network.run(MS(1_100));
     let blocked = Loop { port: PortNo(2), behind: LoopCause::Itself };
     assert_eq!(network.loops[&2], [blocked]);
@@ -236,16 +227,14 @@ fn a_plain_bridge_that_is_a_loop_in_itself_is_cut_off() {
 #[test]
 fn a_ring_that_loses_lldp_frames_after_its_links_are_known_carries_no_frame_twice() {
     for cables in [RING, MESH] {
-        for network in at_both_levels(4, cables) {
-            let mut network = network.settled();
-            network.filter_lldp();
-            // By then every link that LLDP frames keep alive is dead.
-            network.run(MS(12_000));
-            let sent = broadcast(&mut network, 4, MS(3_000));
-            assert_eq!(network.most_copies(), 1);
-            network.run(MS(1_000));
-            network.assert_pingall(sent);
-        }
+        let mut network = Network::new(4, cables).settled();
+        network.filter_lldp();
+        // By then every link that LLDP frames keep alive is dead.
+        network.run(MS(12_000));
+        let sent = broadcast(&mut network, 4, MS(3_000));
+        assert_eq!(network.most_copies(), 1);
+        network.run(MS(1_000));
+        network.assert_pingall(sent);
     }
 }
 
@@ -253,21 +242,19 @@ fn a_ring_that_loses_lldp_frames_after_its_links_are_known_carries_no_frame_twic
 fn an_address_that_is_in_two_vlans_is_reached_in_both() {
     // Two routers share an address, each in one VLAN, at different switches (RFC 5798).
     let (shared, requester) = (host(200), host(100));
-    for network in at_both_levels(3, &[(1, 2), (2, 3)]) {
-        let mut network = network.settled();
-        let places = [(10, (1, 10), 1), (20, (3, 10), 3)];
-        for round in 0..20 {
-            let number = |vlan: u16| 100 * round + u32::from(vlan);
-            for (vlan, router, _) in places {
-                network.send_tagged(router, vlan, requester, shared, number(vlan));
-                network.run(MS(10));
-            }
-            for (vlan, _, receiver) in places {
-                network.send_tagged((2, 10), vlan, shared, requester, number(vlan) + 1);
-                network.run(MS(10));
-                let got = network.receivers(number(vlan) + 1);
-                assert!(got.contains(&(receiver, 1)), "{round}: VLAN {vlan}: {got:?}");
-            }
+    let mut network = Network::new(3, &[(1, 2), (2, 3)]).settled();
+    let places = [(10, (1, 10), 1), (20, (3, 10), 3)];
+    for round in 0..20 {
+        let number = |vlan: u16| 100 * round + u32::from(vlan);
+        for (vlan, router, _) in places {
+            network.send_tagged(router, vlan, requester, shared, number(vlan));
+            network.run(MS(10));
+        }
+        for (vlan, _, receiver) in places {
+            network.send_tagged((2, 10), vlan, shared, requester, number(vlan) + 1);
+            network.run(MS(10));
+            let got = network.receivers(number(vlan) + 1);
+            assert!(got.contains(&(receiver, 1)), "{round}: VLAN {vlan}: {got:?}");
         }
     }
 }
@@ -275,13 +262,11 @@ fn an_address_that_is_in_two_vlans_is_reached_in_both() {
 #[test]
 fn a_silent_host_that_moves_to_another_switch_is_reached_there() {
     for (from, to) in [(4, 1), (1, 4), (4, 2), (2, 4)] {
-        for network in at_both_levels(4, LINE) {
-            let mut network = network.settled();
-            network.assert_pingall(0);
-            let other = if from == 3 || to == 3 { 2 } else { 3 };
-            network.move_host(from as u8, from, to);
-            assert_eq!(network.ping(&[(other, from as u8)], MS(200)), [0], "{from} to {to}");
-        }
+        let mut network = Network::new(4, LINE).settled();
+        network.assert_pingall(0);
+        let other = if from == 3 || to == 3 { 2 } else { 3 };
+        network.move_host(from as u8, from, to);
+        assert_eq!(network.ping(&[(other, from as u8)], MS(200)), [0], "{from} to {to}");
     }
 }
 
@@ -290,27 +275,22 @@ fn a_silent_host_that_moves_to_another_switch_is_reached_there() {
 fn a_mended_cable_costs_no_more_than_a_cut_one_and_leaves_no_stale_address() {
     // Spines 1 to 4, and leaves 5 to 8.
     let clos: Vec<_> = (1..=4).flat_map(|spine| (5..=8).map(move |leaf| (spine, leaf))).collect();
-    for (level, network) in at_both_levels(8, &clos).into_iter().enumerate() {
-        let mut network = network.settled();
-        let pairs = [(5, 8), (7, 6), (1, 8), (6, 2)];
-        network.assert_pingall(0);
-        let (mut cuts, mut mends) = (vec![], vec![]);
-        for round in 0..20 {
-            network.path.clear();
-            assert_eq!(network.ping(&pairs, MS(50)), [0; 4], "before round {round}");
-            let end = *network
-                .path
-                .iter()
-                .nth(round * 7 % network.path.len())
-                .expect("they go somewhere");
-            network.set_cable(end, false);
-            cuts.push(network.ping(&pairs, MS(1_000)).into_iter().max());
-            assert_eq!(network.ping(&pairs, MS(100)), [0; 4], "after cut {round}");
-            network.set_cable(end, true);
-            mends.push(network.ping(&pairs, MS(1_500)).into_iter().max());
-            assert_eq!(network.ping(&pairs, MS(100)), [0; 4], "after mend {round}");
-        }
-        assert!(mends.iter().all(|lost| *lost == Some(0)), "level {level}: {mends:?}");
-        assert!(cuts.iter().all(|lost| *lost <= Some(15)), "level {level}: {cuts:?}");
+    let mut network = Network::new(8, &clos).settled();
+    let pairs = [(5, 8), (7, 6), (1, 8), (6, 2)];
+    network.assert_pingall(0);
+    let (mut cuts, mut mends) = (vec![], vec![]);
+    for round in 0..20 {
+        network.path.clear();
+        assert_eq!(network.ping(&pairs, MS(50)), [0; 4], "before round {round}");
+        let end =
+            *network.path.iter().nth(round * 7 % network.path.len()).expect("they go somewhere");
+        network.set_cable(end, false);
+        cuts.push(network.ping(&pairs, MS(1_000)).into_iter().max());
+        assert_eq!(network.ping(&pairs, MS(100)), [0; 4], "after cut {round}");
+        network.set_cable(end, true);
+        mends.push(network.ping(&pairs, MS(1_500)).into_iter().max());
+        assert_eq!(network.ping(&pairs, MS(100)), [0; 4], "after mend {round}");
     }
+    assert!(mends.iter().all(|lost| *lost == Some(0)), "{mends:?}");
+    assert!(cuts.iter().all(|lost| *lost <= Some(15)), "{cuts:?}");
 }

@@ -43,7 +43,7 @@ fn fat_tree_hosts() -> Vec<(End, u8)> {
 }
 
 fn network((switches, cables): &Plan) -> Network {
-    let network = Network::new(*switches, cables).with_directories();
+    let network = Network::new(*switches, cables);
     if *switches == 20 { network.with_hosts(&fat_tree_hosts()) } else { network }
 }
 
@@ -195,14 +195,14 @@ fn switches_joined_by_foreign_bridges_use_the_tree() {
     // Two rings, with a bridge that joins them and one that is beside the cables of the first.
     let mut cables = vec![(1, 2), (2, 3), (3, 1), (4, 5), (5, 6), (6, 4)];
     cables.extend([(1, BRIDGE), (4, BRIDGE), (2, BRIDGE + 1), (3, BRIDGE + 1)]);
-    let network = Network::new(6, &cables).with_directories().with_host_at(BRIDGE, 9);
+    let network = Network::new(6, &cables).with_host_at(BRIDGE, 9);
     let mut network = network.with_host_at(BRIDGE + 1, 8).settled();
     network.run(MS(2_000));
     network.assert_pingall(0);
     // Without the joint they do not.
     cables.truncate(6);
     cables.extend([(2, BRIDGE + 1), (3, BRIDGE + 1)]);
-    let network = Network::new(6, &cables).with_directories().with_host_at(BRIDGE + 1, 8);
+    let network = Network::new(6, &cables).with_host_at(BRIDGE + 1, 8);
     let mut network = network.settled();
     network.run(MS(2_000));
     network.introduce(0);

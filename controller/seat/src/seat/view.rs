@@ -29,7 +29,7 @@ pub(super) struct View {
     holders: Vec<NodeId>,
     pub(super) ports: PortTable,
     pub(super) topology: Arc<Topology>,
-    /// Where hosts are, if nodes tell each other.
+    /// Where hosts are. Between calls, the seat may have let go of its snapshot.
     pub(super) directory: Option<Arc<Directory>>,
     /// Keys for discovery frames, as of the last tick.
     pub(super) keys: Arc<Keyring>,
@@ -172,7 +172,6 @@ impl View {
             ports: &self.ports,
             probed: (self.stood_by || self.has_continued) && self.log.probed,
             topology: &self.topology,
-            // While any node is too old to tell of its hosts, none does.
             directory: self.directory.as_deref(),
             vlans: &declared.vlans,
             setup: &declared.setup,

@@ -79,24 +79,3 @@ async fn plain_ports_answer_only_to_addresses_and_their_own_names() {
         assert_eq!(response.status(), 403, "{name}");
     }
 }
-
-#[tokio::test]
-async fn rules_as_flows_are_refused_once_the_switch_has_a_list() {
-    let bench = Bench::with_switch().await;
-    let declare = async |name: &str| {
-        let spec = "priority=59999,tcp actions=drop";
-        let spec = Written::read(ObjectKind::Flow, spec).unwrap().text().to_owned();
-        let body =
-            json!({ "dry_run": true, "changes": [{ "kind": "flow", "name": name, "spec": spec }] });
-        call_with(&bench, "POST /v1/switches/a/declared", body.to_string()).await.0
-    };
-    bench.propose(Op::Raise(Level::NEWEST)).await;
-    assert_eq!(declare("priority=59999,tcp").await, 200);
-    let (status, said) =
-        call_with(&bench, "POST /v1/apply", "switches: {a: }\nrules: [deny: udp]".to_owned()).await;
-    assert_eq!(
-        (status, declare("priority=59999,tcp").await, declare("").await),
-        (200, 409, 200),
-        "{said}"
-    );
-}

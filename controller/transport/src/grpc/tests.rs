@@ -283,9 +283,7 @@ async fn a_raft_sender_must_match_its_certificate() {
     let channel = connect(&endpoint, move || Some(two.call(None))).await.unwrap();
     let mut client = tonic::client::Grpc::new(channel);
     let mut refused = 0;
-    for method in
-        ["Append", "Vote", "PreVote", "Transfer", "Renew", "Forward", "Snapshot", "Replicate"]
-    {
+    for method in ["Vote", "PreVote", "Transfer", "RenewEach", "Forward", "Snapshot", "Replicate"] {
         for from in [3, 2] {
             let envelope = Envelope { cluster: 0, from, to: 1, payload: vec![] };
             let path = format!("/baton.consensus.v1.Consensus/{method}").parse().unwrap();

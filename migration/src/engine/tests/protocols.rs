@@ -162,16 +162,6 @@ fn a_direct_winner_that_the_log_names_before_it_is_invited_holds_back_and_waits(
 }
 
 #[test]
-fn a_direct_winner_keeps_to_the_plan_if_its_invitation_is_lost() {
-    let wait = || Event::Timeout(Timer::Forward);
-    let mut target = target_of(Protocol::Direct, &[COMMITTED]);
-    assert_eq!(chart(&mut target, &[wait()]), claims(RESERVED));
-    // A broken stream can end the next wait before the switch has replied.
-    let mut target = after(target, &[wait(), GRANTED]);
-    assert_eq!(chart(&mut target, &[REST]), [gate(Order::Release), Propose(Proposal::Finish)]);
-}
-
-#[test]
 fn a_direct_source_that_is_refused_after_the_commit_can_only_wait() {
     let mut source = source_of(Protocol::Direct, &[OPEN, COMMITTED]);
     assert_eq!(chart(&mut source, &[refusal()]), []);

@@ -83,7 +83,7 @@ async fn a_node_joins_in_its_own_name_only() {
 async fn a_release_below_the_cluster_level_cannot_join() {
     let (peers, _dir) = peers().await;
     let inbound = Inbound(peers, Handle::current());
-    let op = Op::Raise(Level::SECOND);
+    let op = Op::Raise(Level::NEWEST);
     let raise = Command { actor: String::new(), at_ms: 0, origin: None, op };
     inbound.0.consensus.propose(raise).await.unwrap();
     let request_join = async |release| {
@@ -91,9 +91,10 @@ async fn a_release_below_the_cluster_level_cannot_join() {
         let join = JoinRequest { node: 2, address, release, ..JoinRequest::default() };
         inbound.join(Request::new(join)).await
     };
-    let refused = request_join(None).await.unwrap_err();
+    let last = Release { version: "0.6.0".to_owned(), supports: Level::OLDEST_LIVE };
+    let refused = request_join(Some(last.into())).await.unwrap_err();
     assert_eq!(refused.code(), Code::FailedPrecondition);
-    for part in ["level 2", "Baton 0.1.0", env!("CARGO_PKG_VERSION")] {
+    for part in ["level 7", "Baton 0.6.0", env!("CARGO_PKG_VERSION")] {
         assert!(refused.message().contains(part), "{part}: {refused}");
     }
     let new = request_join(Some(Release::own().into())).await;
