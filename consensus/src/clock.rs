@@ -22,7 +22,7 @@ impl Instant {
     }
 
     /// Returns the time from `earlier` to this moment; zero if it is later.
-    pub fn saturating_duration_since(self, earlier: Self) -> Duration {
+    pub(crate) fn saturating_duration_since(self, earlier: Self) -> Duration {
         self.0.saturating_sub(earlier.0)
     }
 

@@ -92,7 +92,7 @@ impl Lease {
     }
 
     /// Returns how often the lease has ended.
-    pub fn lapses(&self) -> u64 {
+    pub(crate) fn lapses(&self) -> u64 {
         let began = self.0.began.load(Ordering::SeqCst);
         let ended = began.saturating_sub(u64::from(self.is_valid()));
         // An extension that is under way is valid before it is counted.

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use std::io::{self, BufRead, Read, Write};
 
 /// Decodes every line of `input` to `output`; fails only if one of them does.
-pub fn decode_lines(mut input: impl BufRead, mut output: impl Write) -> io::Result<()> {
+pub(crate) fn decode_lines(mut input: impl BufRead, mut output: impl Write) -> io::Result<()> {
     let mut line = Vec::new();
     loop {
         line.clear();

@@ -273,7 +273,7 @@ impl Engine {
     }
 
     /// Returns whether nothing more will happen.
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         self.over
     }
 

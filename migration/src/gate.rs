@@ -165,7 +165,7 @@ impl<P, L: Line<P>> Gate<P, L> {
     }
 
     /// Removes and returns what came before `candidate`'s marker: nothing, if that has not come.
-    pub fn take_before(&mut self, candidate: NodeId) -> VecDeque<P> {
+    pub(crate) fn take_before(&mut self, candidate: NodeId) -> VecDeque<P> {
         let marked = self.marks.iter().position(|(marked, _)| *marked == candidate);
         let count = marked.map_or(0, |place| self.marks.remove(place).1);
         for before in self.marks.iter_mut().map(|(_, before)| before).chain([&mut self.early]) {

@@ -54,7 +54,7 @@ pub struct Table {
 impl Table {
     /// Returns whether the target's change of role is its marker, on a switch that tells controllers of each
     /// other.
-    pub fn marks_by_role(&self) -> bool {
+    pub(crate) fn marks_by_role(&self) -> bool {
         self.target.iter().any(|rule| rule.steps.contains(&Step::MarkByRole))
     }
 
@@ -268,7 +268,7 @@ impl Protocol {
 ///
 /// What it heard itself is all there is, unless a source that lives holds more: it is asked for that once
 /// this party is master, which is where the source's stream ends.
-pub const HEIR: &[Rule] = &[
+pub(crate) const HEIR: &[Rule] = &[
     Rule { needs: &[Fact::Committed], steps: &[Step::Gate(Order::Buffer), Step::AskMaster] },
     Rule { needs: &[Fact::Granted, Fact::Kept], steps: &[Step::TellCollect] },
     Rule {
@@ -278,7 +278,7 @@ pub const HEIR: &[Rule] = &[
 ];
 
 /// Steps of a source whose switch goes to another than it had chosen.
-pub const KEEPER: &[Rule] = &[
+pub(crate) const KEEPER: &[Rule] = &[
     Rule { needs: &[Fact::Committed], steps: &[Step::Gate(Order::Shadow)] },
     Rule { needs: &[Fact::Collected], steps: &[Step::SendBarrier(Barrier::Drain)] },
     Rule { needs: &[Fact::Collected, Fact::Drained], steps: &[Step::TellRest] },

@@ -162,7 +162,7 @@ impl Report {
     }
 
     /// Returns the first mark of a source that invites; where candidates start by themselves, that of whoever was first.
-    pub fn began_us(&self, source: NodeId) -> Option<u64> {
+    pub(crate) fn began_us(&self, source: NodeId) -> Option<u64> {
         let invites = self.at(source, What::Sent(Message::Start)).is_some();
         self.marks
             .iter()
@@ -318,7 +318,7 @@ impl Message {
     }
 
     /// Returns whether the switch sends it.
-    pub fn is_from_switch(self) -> bool {
+    pub(crate) fn is_from_switch(self) -> bool {
         matches!(
             self,
             Self::RoleReply

@@ -70,7 +70,7 @@ pub enum DropReason {
 
 impl DropReason {
     /// Every reason.
-    pub const ALL: [Self; 16] = [
+    pub(crate) const ALL: [Self; 16] = [
         Self::Malformed,
         Self::Reserved,
         Self::Truncated,

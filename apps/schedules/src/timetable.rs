@@ -24,7 +24,7 @@ impl Timetable {
     /// Returns the start time that a job takes which is ready at `ready_ms`, and has taken `last_ms` before.
     ///
     /// A job that is late by less than half the time to its next start sends at once. `agent.py` does the same.
-    pub fn start(&self, ready_ms: f64, last_ms: f64) -> f64 {
+    pub(crate) fn start(&self, ready_ms: f64, last_ms: f64) -> f64 {
         let (cycle_ms, count) = (self.cycle_ms as f64, self.starts_ms.len() as i64);
         let at = |index: i64| {
             index.div_euclid(count) as f64 * cycle_ms

@@ -154,7 +154,7 @@ pub enum StoreError {
 
 impl StoreError {
     /// Returns whether the disk was full.
-    pub fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         matches!(self, Self::Io { source, .. } if space::is_full(source))
     }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 /// Alarms that the cluster keeps; one more is refused.
-pub const MAX_ALARMS: usize = 10_000;
+pub(crate) const MAX_ALARMS: usize = 10_000;
 /// Alarms that one command may raise or clear: with texts of full length they fit into a command of the log.
 pub const MAX_ALARM_CHANGES: usize = 24;
 /// Bytes of an alarm's text; a longer one is cut.

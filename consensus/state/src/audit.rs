@@ -36,7 +36,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// Entries that are kept; the oldest is forgotten first, and its hash stays as the anchor.
-pub const KEPT_ENTRIES: usize = 4_096;
+pub(crate) const KEPT_ENTRIES: usize = 4_096;
 
 /// SHA-256 of an entry and all before it; its text is hexadecimal.
 #[derive(Clone, Copy, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]

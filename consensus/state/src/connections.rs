@@ -32,11 +32,11 @@ pub struct Protection {
 }
 
 /// How the names of the flows of connections begin.
-pub const CONNECTION_FLOWS: &str = "connection/";
+pub(crate) const CONNECTION_FLOWS: &str = "connection/";
 /// Connections that the cluster keeps; one more is refused.
-pub const MAX_CONNECTIONS: usize = 10_000;
+pub(crate) const MAX_CONNECTIONS: usize = 10_000;
 /// Bytes of the name of a connection.
-pub const MAX_CONNECTION_NAME: usize = 128;
+pub(crate) const MAX_CONNECTION_NAME: usize = 128;
 
 impl Connection {
     /// Returns the names of the two flows that a connection has at each of its switches.

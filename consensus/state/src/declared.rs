@@ -71,7 +71,7 @@ pub fn service_actor(service: &str) -> String {
 /// How the names of a service's objects begin. The service's name and a slash follow.
 pub const SERVICE_OBJECTS: &str = "services/";
 /// Bytes of the name of an object.
-pub const MAX_OBJECT_NAME: usize = 1_024;
+pub(crate) const MAX_OBJECT_NAME: usize = 1_024;
 /// Objects that the cluster keeps; one more is refused.
 pub const MAX_OBJECTS: usize = 1_000_000;
 

@@ -49,7 +49,7 @@ pub struct Drain {
 
 impl Drain {
     /// Returns whether the leader is still to move switches.
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.end.is_none()
     }
 
@@ -173,6 +173,6 @@ impl Ownership {
 }
 
 /// Aborted moves that a drain keeps; the oldest is forgotten first.
-pub const KEPT_FAILURES: usize = 8;
+pub(crate) const KEPT_FAILURES: usize = 8;
 /// Switches that one drain moves at once, at most.
 pub const MAX_PARALLEL: u32 = 64;

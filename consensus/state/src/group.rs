@@ -91,7 +91,7 @@ pub enum GroupTask {
 }
 
 /// Groups that the cluster keeps; the oldest that is over is forgotten first.
-pub const KEPT_GROUPS: usize = 100;
+pub(crate) const KEPT_GROUPS: usize = 100;
 /// Aborted migrations after which a switch counts as unable to move.
 const ATTEMPTS: usize = 3;
 

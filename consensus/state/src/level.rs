@@ -30,9 +30,9 @@ impl Level {
     /// Release 0.5.
     pub const FIFTH: Self = Self(5);
     /// Release 0.6.
-    pub const SIXTH: Self = Self(6);
+    pub(crate) const SIXTH: Self = Self(6);
     /// Release 0.7.
-    pub const SEVENTH: Self = Self(7);
+    pub(crate) const SEVENTH: Self = Self(7);
     /// The highest level that this build supports.
     pub const NEWEST: Self = Self::SEVENTH;
     /// The level of the last release, from which on a node serves switches. Only the log knows earlier ones.
@@ -66,7 +66,7 @@ impl Level {
 
 impl Op {
     /// Returns the level from which on this may be asked.
-    pub fn level(&self) -> Level {
+    pub(crate) fn level(&self) -> Level {
         match self {
             Self::Register { .. }
             | Self::Connected { .. }

@@ -63,30 +63,31 @@ mod withdrawn;
 
 pub use absent::STOPPED_TOO_LONG;
 pub use advance::Advance;
+pub(crate) use alarm::MAX_ALARMS;
 pub use alarm::{
-    Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, MAX_ALARMS, Subject,
+    Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, Subject,
 };
 pub use apply_lock::Fenced;
 pub use apps::AppWrite;
-pub use audit::{Broken, Entry as AuditEntry, KEPT_ENTRIES, NoSeal, Place, Seal, Trail};
+pub(crate) use audit::KEPT_ENTRIES;
+pub use audit::{Broken, Entry as AuditEntry, NoSeal, Place, Seal, Trail};
 pub use audit_record::{AuditRecord, MAX_AUDIT_RECORDS, Origin, Verdict};
 pub use balancer::Balancer;
 pub use changes::{Applied, Changes};
 pub use command::{Command, Done, Kind, Op, Refusal, Reply};
-pub use connections::{
-    CONNECTION_FLOWS, Connection, MAX_CONNECTION_NAME, MAX_CONNECTIONS, Protection,
-};
+pub(crate) use connections::{CONNECTION_FLOWS, MAX_CONNECTION_NAME, MAX_CONNECTIONS};
+pub use connections::{Connection, Protection};
 pub use decider::Decider;
+pub(crate) use declared::MAX_OBJECT_NAME;
 pub use declared::{
-    Declaration, Declarations, MAX_OBJECT_NAME, MAX_OBJECTS, Object, SERVICE_OBJECTS, is_managed,
-    service_actor,
+    Declaration, Declarations, MAX_OBJECTS, Object, SERVICE_OBJECTS, is_managed, service_actor,
 };
-pub use drain::{
-    Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, KEPT_FAILURES, MAX_PARALLEL, Occasion,
-};
+pub(crate) use drain::KEPT_FAILURES;
+pub use drain::{Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, MAX_PARALLEL, Occasion};
 pub use encoding::NoState;
 pub use entries::EntriesChange;
-pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupTask, KEPT_GROUPS};
+pub(crate) use group::KEPT_GROUPS;
+pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupTask};
 pub use ledger::{AppMarks, AppRecord, EventWrite, Ledger, Receipt, Stub};
 pub use level::Level;
 pub use lineage::Lineage;
@@ -105,7 +106,7 @@ pub use sighting::{Identity, Sighting};
 pub use standbys::StandbyLimit;
 pub use suspicion::Suspicion;
 pub use switch::{Cause, Change, Switch};
-pub use tenancy::MAX_CERTIFICATE;
+pub(crate) use tenancy::MAX_CERTIFICATE;
 pub use timeouts::Timeouts;
 pub use timing::{LeaseTiming, LeaseTuner};
 pub use withdrawn::Withdrawn;
@@ -143,9 +144,9 @@ pub const KEPT_CHANGES: usize = 64;
 /// Switches that the cluster takes; one more is refused.
 pub const MAX_SWITCHES: usize = 20_000;
 /// Links that the cluster keeps; one more is refused.
-pub const MAX_LINKS: usize = 100_000;
+pub(crate) const MAX_LINKS: usize = 100_000;
 /// Nodes that were removed for ever; one more is refused.
-pub const MAX_RETIRED: usize = 4_096;
+pub(crate) const MAX_RETIRED: usize = 4_096;
 /// Candidates of one migration.
 pub const MAX_CANDIDATES: usize = 8;
 

@@ -38,7 +38,7 @@ impl ClusterSettings {
         [Protocol::Erc, Protocol::ErcEarly, Protocol::ErcPrecopy, Protocol::ErcCheckpoint];
 
     /// Returns the delivery that is set for a switch.
-    pub fn delivery_of(&self, dpid: Dpid) -> Delivery {
+    pub(crate) fn delivery_of(&self, dpid: Dpid) -> Delivery {
         self.switches.get(&dpid).copied().unwrap_or(self.delivery)
     }
 }

@@ -49,7 +49,7 @@ impl Identity {
 
     /// Returns whether these are certainly two switches: they have ports of the same number, and none of those has
     /// the same address at both.
-    pub fn contradicts(&self, other: &Self) -> bool {
+    pub(crate) fn contradicts(&self, other: &Self) -> bool {
         let shares = |number: PortNo| other.0.iter().any(|(one, _)| *one == number);
         self.0.iter().any(|(number, _)| shares(*number)) && self.0.is_disjoint(&other.0)
     }

@@ -6,7 +6,7 @@ use names::{MAX_TENANT, is_tenant};
 use openflow::Dpid;
 
 /// Bytes of a certificate's name.
-pub const MAX_CERTIFICATE: usize = 256;
+pub(crate) const MAX_CERTIFICATE: usize = 256;
 
 impl Ownership {
     /// Returns whether a switch could be labelled, and if not, why not: what `--dry-run` asks.

@@ -18,7 +18,7 @@ pub struct Roles {
 
 /// A move to make before the measured one.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Preparation {
+pub(crate) struct Preparation {
     /// By which protocol.
     pub protocol: &'static str,
     /// Where to.
@@ -51,7 +51,7 @@ impl Roles {
     }
 
     /// Returns the move to make first, if `protocol` cannot start with `targets` nodes to choose from.
-    pub fn preparation(&self, protocol: &str, targets: usize) -> Option<Preparation> {
+    pub(crate) fn preparation(&self, protocol: &str, targets: usize) -> Option<Preparation> {
         let owner_is_equal = self.by_node.get(&self.owner) == Some(&Role::Equal);
         let slave = self.targets("erc").first().copied();
         let equal = self.targets("erc-m2s-e2m").first().copied();

@@ -67,7 +67,7 @@ pub(crate) fn half_width(samples: &[f64]) -> Option<f64> {
 }
 
 /// Returns the 95 % confidence interval of the median of sorted values, whatever their distribution; six are needed.
-pub fn median_interval(sorted: &[u64]) -> Option<[u64; 2]> {
+pub(crate) fn median_interval(sorted: &[u64]) -> Option<[u64; 2]> {
     // The number of values below the median is binomial.
     let n = sorted.len() as f64;
     let rank = ((n + 1.0 - 1.96 * n.sqrt()) / 2.0) as usize;

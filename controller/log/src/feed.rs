@@ -69,7 +69,7 @@ impl Feed {
     }
 
     /// Waits for a change that `concerns` the task, and skips all others.
-    pub async fn next_that(
+    pub(crate) async fn next_that(
         &mut self,
         concerns: impl Fn(&StateChange) -> bool,
     ) -> Option<StateChange> {

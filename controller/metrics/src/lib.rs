@@ -245,7 +245,7 @@ impl Metrics {
 
     /// Counts a migration that has ended; to be called once in the cluster, by its winner if it is done,
     /// by its source if it was aborted.
-    pub fn migration_finished(&self, migration: &Migration) {
+    pub(crate) fn migration_finished(&self, migration: &Migration) {
         self.0.migrations.finished(migration);
     }
 

@@ -118,7 +118,7 @@ fn is_pictorial(it: char) -> bool {
 }
 
 /// A log that takes one event at a time, each a line.
-pub struct LogLines<W> {
+pub(crate) struct LogLines<W> {
     pub(crate) log: W,
     pub(crate) place: Place,
 }

@@ -35,7 +35,8 @@ pub use query::{
     remove, run_query,
 };
 pub use query::{Query, QueryResult, Removal};
-pub use report::{checked_session, describe_state, own_loads, own_session, own_states};
+pub(crate) use report::own_session;
+pub use report::{checked_session, describe_state, own_loads, own_states};
 use unplugged::Unplugged;
 pub use usage::Smoother;
 pub use usage::Usage;
@@ -230,7 +231,7 @@ impl Registry {
     }
 
     /// Returns a snapshot of every session, ordered by switch.
-    pub fn all(&self) -> Vec<SessionView> {
+    pub(crate) fn all(&self) -> Vec<SessionView> {
         self.sessions.lock().iter().map(|(&dpid, session)| session.shared.view(dpid)).collect()
     }
 

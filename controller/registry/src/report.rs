@@ -15,7 +15,11 @@ use tokio::time::timeout;
 use tonic::Status;
 
 /// Returns the session that this node has with a switch.
-pub fn own_session(node: NodeId, registry: &Registry, dpid: Dpid) -> Result<Session, Status> {
+pub(crate) fn own_session(
+    node: NodeId,
+    registry: &Registry,
+    dpid: Dpid,
+) -> Result<Session, Status> {
     let none = || Status::not_found(format!("node {node} has no session with it"));
     let session = registry.session(dpid).ok_or_else(none)?;
     let guest = registry.guest.map(|address| sum(node, address, session.guest.as_slice()));

@@ -19,7 +19,7 @@ use std::mem::discriminant;
 
 /// Reconciles one session with one switch.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
-pub struct Reconciler {
+pub(crate) struct Reconciler {
     wanted: Wanted,
     /// What the request under way asks for; `NoChange` only looks.
     asking: Option<Role>,
@@ -42,7 +42,7 @@ pub struct Reconciler {
 
 /// What a switch has shown of how it keeps roles; it counts as able until it shows otherwise.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub struct Support {
+pub(crate) struct Support {
     /// It grants the roles that it is asked for.
     pub roles: bool,
     /// It remembers the newest generation id that a role was claimed with.
@@ -67,7 +67,7 @@ const MAX_UNANSWERED: u8 = 4;
 
 /// What the log wants of this session.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Wanted {
+pub(crate) enum Wanted {
     /// A hand-over decides: look at nothing, claim nothing.
     HandsOff,
     /// This node owns the switch.
@@ -80,7 +80,7 @@ pub enum Wanted {
 
 /// What happened.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Event {
+pub(crate) enum Event {
     /// The log wants this.
     Wanted(Wanted),
     /// The switch answered a role request.
@@ -97,7 +97,7 @@ pub enum Event {
 
 /// What must be done.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Action {
+pub(crate) enum Action {
     /// Sends `OFPT_ROLE_REQUEST(NOCHANGE)`.
     Look,
     /// Sends a role request.
@@ -115,7 +115,7 @@ pub enum Action {
 
 impl Reconciler {
     /// Returns the reconciler of a session whose switch has just told this role.
-    pub fn new(seen: Role) -> Self {
+    pub(crate) fn new(seen: Role) -> Self {
         Self {
             wanted: Wanted::HandsOff,
             asking: None,
@@ -134,23 +134,23 @@ impl Reconciler {
     /// Returns the same reconciler for a switch that can be asked for a role, but not which role a session has, as in
     /// OpenFlow 1.0.
     #[must_use]
-    pub fn without_looks(self) -> Self {
+    pub(crate) fn without_looks(self) -> Self {
         Self { tells_role: false, ..self }
     }
 
     /// Returns what the switch has shown of how it keeps roles.
-    pub fn support(&self) -> Support {
+    pub(crate) fn support(&self) -> Support {
         self.support
     }
 
     /// Returns whether the switch has given the wanted role, so that a look is only routine.
-    pub fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         let has_role = self.wanted.role().is_some_and(|(role, _)| self.seen == Some(role));
         has_role && self.asking.is_none() && self.failures.count == 0
     }
 
     /// Takes note that a hand-over ended with this role, granted with this token.
-    pub fn assume(&mut self, role: Role, token: Token) {
+    pub(crate) fn assume(&mut self, role: Role, token: Token) {
         (self.seen, self.granted, self.asking) = (Some(role), Some(token), None);
         // The failures before a granted role are not in a row with those after it.
         if self.support.roles {
@@ -165,7 +165,7 @@ impl Reconciler {
     }
 
     /// Takes in what happened and appends what must be done, in order.
-    pub fn handle(&mut self, event: Event, actions: &mut Vec<Action>) {
+    pub(crate) fn handle(&mut self, event: Event, actions: &mut Vec<Action>) {
         match event {
             Event::Wanted(wanted) => self.handle_wanted(wanted, actions),
             Event::Seen(role, generation) => self.handle_seen(role, generation, actions),

@@ -38,7 +38,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 /// Serves `listener` forever.
-pub async fn serve(
+pub(crate) async fn serve(
     listener: tokio::net::TcpListener,
     node: Node,
     metrics: Metrics,
@@ -60,7 +60,7 @@ pub(crate) async fn serve_behind(
 }
 
 /// Serves `listener` forever, for a node that waits for disk space under `dir`.
-pub async fn serve_waiting(
+pub(crate) async fn serve_waiting(
     listener: tokio::net::TcpListener,
     dir: PathBuf,
     metrics: Metrics,

@@ -25,11 +25,12 @@ mod traffic;
 pub use apps::Factory;
 pub use apps::check::check_reply;
 pub use convert::{marks_from, place_from, trail_from};
-pub use events::{EventBuffer, log_observer};
+pub(crate) use events::EventBuffer;
+pub use events::log_observer;
 pub use host_names::HostNames;
 // The command line shares the limits of files, and finds the rules that older releases declared as flows.
 pub use operations::file;
-pub use operations::{read_connection, snapshot_counts};
+pub use operations::snapshot_counts;
 pub use port::serve;
 pub use rest::{is_same_origin, problem};
 pub use server::Server;

@@ -61,7 +61,7 @@ use values::{duration, path};
 /// A distributed SDN control plane that moves switches between controllers under traffic.
 #[derive(Debug, Parser)]
 #[command(name = "baton", version, after_help = EXIT_CODES)]
-pub struct Cli {
+pub(crate) struct Cli {
     #[command(flatten)]
     pub(super) common: Common,
     #[command(subcommand)]

@@ -7,7 +7,7 @@ use tonic::Code;
 
 /// Exit codes other than 0 (success). Scripts rely on them.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Exit {
+pub(crate) enum Exit {
     /// The command failed.
     Failed = 1,
     /// The arguments or the configuration are invalid.
@@ -34,7 +34,7 @@ impl From<Exit> for ExitCode {
 
 /// The error of a command, as it is printed.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Failure {
+pub(crate) struct Failure {
     /// Exit code of the process.
     pub exit: Exit,
     /// What failed.

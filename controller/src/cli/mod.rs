@@ -58,8 +58,8 @@ mod wait;
 mod web;
 mod why;
 
-pub use args::Cli;
-pub use exit::{Exit, Failure};
+pub(crate) use args::Cli;
+pub(crate) use exit::{Exit, Failure};
 
 use crate::Builder;
 use crate::decode::decode_lines;

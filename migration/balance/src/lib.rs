@@ -70,7 +70,8 @@ mod tests;
 mod unit;
 
 pub use balancer::{Balancer, Decision, Reports};
-pub use change::{MAX_VARIABLES, Refusal};
+pub(crate) use change::MAX_VARIABLES;
+pub use change::Refusal;
 pub use demand::Demand;
 pub use group::Links;
 pub use input::{

@@ -49,7 +49,7 @@ impl Meter {
     }
 
     /// Forgets all other switches.
-    pub fn retain(&mut self, is_known: impl Fn(Dpid) -> bool) {
+    pub(crate) fn retain(&mut self, is_known: impl Fn(Dpid) -> bool) {
         self.switches.retain(|&dpid, _| is_known(dpid));
     }
 }

@@ -67,12 +67,12 @@ impl<'a> Placement<'a> {
     }
 
     /// Returns the node that has a switch.
-    pub fn node_of(&self, dpid: Dpid) -> Option<NodeId> {
+    pub(crate) fn node_of(&self, dpid: Dpid) -> Option<NodeId> {
         self.at.get(&dpid).copied()
     }
 
     /// Returns the load of a node's switches.
-    pub fn load_of(&self, node: NodeId) -> u64 {
+    pub(crate) fn load_of(&self, node: NodeId) -> u64 {
         self.loads.get(&node).copied().unwrap_or_default()
     }
 

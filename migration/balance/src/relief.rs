@@ -51,7 +51,7 @@ impl Relief {
     }
 
     /// Returns whether the last plan has dealt with an overload, so that another must follow.
-    pub fn is_under_way(&self) -> bool {
+    pub(crate) fn is_under_way(&self) -> bool {
         !self.overloads.is_empty()
     }
 

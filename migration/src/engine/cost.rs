@@ -59,12 +59,12 @@ impl Protocol {
     }
 
     /// Returns what a hand-over among `candidates` equals costs without failures.
-    pub fn cost_among(self, candidates: usize, rule: Rule) -> Cost {
+    pub(crate) fn cost_among(self, candidates: usize, rule: Rule) -> Cost {
         World::new(self, candidates, rule).run()
     }
 
     /// Returns the same on a switch that tells controllers of each other, as OpenFlow 1.5 has it.
-    pub fn cost_told(self, candidates: usize, rule: Rule) -> Cost {
+    pub(crate) fn cost_told(self, candidates: usize, rule: Rule) -> Cost {
         World::new(self, candidates, rule).told().run()
     }
 }

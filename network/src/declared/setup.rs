@@ -74,7 +74,7 @@ pub(crate) const CONTINUE_BIT: u16 = 31;
 
 impl Setup {
     /// Returns the setup of a switch about which nothing is said or known.
-    pub fn none() -> &'static Self {
+    pub(crate) fn none() -> &'static Self {
         static NONE: LazyLock<Setup> = LazyLock::new(Setup::default);
         &NONE
     }

@@ -53,7 +53,7 @@ impl Written {
     }
 
     /// Reads a match alone, and returns its canonical text.
-    pub fn read_match(text: &str) -> Result<String, NoSpec> {
+    pub(crate) fn read_match(text: &str) -> Result<String, NoSpec> {
         let read = |ports: &dyn Ports| Ok(ofctl::parse_match(text, ports)?);
         let (fields, ports) = with_placeholders(text, PLACEHOLDERS, read)?;
         ofctl::check_repeats(text, &ports)?;

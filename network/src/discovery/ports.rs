@@ -30,22 +30,22 @@ const RESTRICTED: PortConfig = PortConfig::NO_RECV
 
 impl PortEntry {
     /// Returns whether frames sent to the port leave by it (`OFPPC_NO_FWD`).
-    pub fn sends(&self) -> bool {
+    pub(crate) fn sends(&self) -> bool {
         !self.port.config.contains(PortConfig::NO_FWD)
     }
 
     /// Returns whether frames that come in by the port count (`OFPPC_NO_RECV`).
-    pub fn receives(&self) -> bool {
+    pub(crate) fn receives(&self) -> bool {
         !self.port.config.contains(PortConfig::NO_RECV)
     }
 
     /// Returns whether the port takes part in floods (`OFPPC_NO_FLOOD`).
-    pub fn floods(&self) -> bool {
+    pub(crate) fn floods(&self) -> bool {
         self.sends() && !self.port.config.contains(PortConfig::NO_FLOOD)
     }
 
     /// Returns whether the port may connect two switches: that takes floods in both directions.
-    pub fn may_link(&self) -> bool {
+    pub(crate) fn may_link(&self) -> bool {
         !self.port.config.intersects(RESTRICTED)
     }
 }
@@ -82,7 +82,7 @@ impl PortTable {
     }
 
     /// Returns when the session began.
-    pub fn since(&self) -> Duration {
+    pub(crate) fn since(&self) -> Duration {
         self.since
     }
 
@@ -92,7 +92,7 @@ impl PortTable {
     }
 
     /// Returns whether there are none.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.ports.is_empty()
     }
 
@@ -108,14 +108,14 @@ impl PortTable {
     }
 
     /// Returns ports that are up and real, by number, and since when they have been up.
-    pub fn up(&self) -> impl Iterator<Item = (&PortEntry, Duration)> {
+    pub(crate) fn up(&self) -> impl Iterator<Item = (&PortEntry, Duration)> {
         let real = self.iter().filter(|entry| is_real(entry.port.port_no));
         real.filter_map(|entry| Some((entry, entry.up_since?)))
     }
 
     /// Returns a real port that is up, and since when it has been.
     #[inline]
-    pub fn find_up(&self, port_no: PortNo) -> Option<(&PortEntry, Duration)> {
+    pub(crate) fn find_up(&self, port_no: PortNo) -> Option<(&PortEntry, Duration)> {
         let entry = self.get(port_no).filter(|_| is_real(port_no))?;
         Some((entry, entry.up_since?))
     }

@@ -36,7 +36,7 @@ pub enum NoPath {
 }
 
 /// The most paths returned: a large network may have any number.
-pub const MAX_PATHS: usize = 64;
+pub(crate) const MAX_PATHS: usize = 64;
 
 /// Returns the ports by which frames for hosts at `to` leave `from`; each conversation takes one.
 pub fn next_ports(topology: &Topology, from: Dpid, to: Dpid) -> Vec<PortNo> {

@@ -179,7 +179,7 @@ impl NoRoute {
 /// Above the flows of the learning bridge, below access rules and what an operator would add.
 const PRIORITY: u16 = tables::layout::priorities::CONNECTIONS;
 /// The most switches in a route, so that its flows fit into one log entry.
-pub const MAX_LEGS: usize = 100;
+pub(crate) const MAX_LEGS: usize = 100;
 
 #[cfg(test)]
 mod tests {

@@ -75,9 +75,9 @@ pub const GATEWAY_MAC: MacAddr = MacAddr([0x02, 0xba, 0x70, 0, 0, 1]);
 pub(crate) const GATEWAY_LINK_LOCAL: IpAddr =
     IpAddr::V6(Ipv6Addr::new(0xfe80, 0, 0, 0, 0xba, 0x70ff, 0xfe00, 1));
 /// Gateways: both families for each VLAN.
-pub const MAX_GATEWAYS: usize = 8_192;
+pub(crate) const MAX_GATEWAYS: usize = 8_192;
 /// Static routes.
-pub const MAX_ROUTES: usize = 10_000;
+pub(crate) const MAX_ROUTES: usize = 10_000;
 
 impl Gateway {
     /// Reads an address like `10.0.10.1/24`.
@@ -125,7 +125,7 @@ impl StaticRoute {
     }
 
     /// Returns the router's address, and its VLAN if that is link-local. `via` has the VLAN in its second group, which is otherwise 0.
-    pub fn router(&self) -> (IpAddr, Option<u16>) {
+    pub(crate) fn router(&self) -> (IpAddr, Option<u16>) {
         match self.via {
             IpAddr::V6(it) if it.is_unicast_link_local() => {
                 (Ipv6Addr::from(it.to_bits() & !(0xffff << 96)).into(), Some(it.segments()[1]))
@@ -143,7 +143,7 @@ impl StaticRoute {
 
 impl Routing {
     /// Checks that no route is repeated or competes with a gateway, and that every next hop can be reached.
-    pub fn check(&self) -> Result<(), NoRouting> {
+    pub(crate) fn check(&self) -> Result<(), NoRouting> {
         if self.gateways.len() > MAX_GATEWAYS || self.routes.len() > MAX_ROUTES {
             return Err(NoRouting::TooMany);
         }
@@ -171,7 +171,7 @@ impl Routing {
     }
 
     /// Returns the gateway whose network has this address.
-    pub fn gateway_of(&self, address: IpAddr) -> Option<Gateway> {
+    pub(crate) fn gateway_of(&self, address: IpAddr) -> Option<Gateway> {
         self.gateways.iter().copied().find(|gateway| gateway.address.contains(&address))
     }
 
@@ -268,7 +268,7 @@ impl Routing {
     }
 
     /// Returns whether the gateway has this address in a VLAN.
-    pub fn is_own(&self, vlan: u16, address: IpAddr) -> bool {
+    pub(crate) fn is_own(&self, vlan: u16, address: IpAddr) -> bool {
         let mut own = self.in_vlan(vlan).iter().map(|it| it.address.addr());
         own.any(|it| it == address || it.is_ipv6() && address == GATEWAY_LINK_LOCAL)
     }

@@ -40,7 +40,7 @@ impl Interfaces {
     }
 
     /// Returns the members of each bond of a switch, as far as it has their names.
-    pub fn bonds_at(&self, dpid: Dpid, names: &dyn Ports) -> Vec<Vec<PortNo>> {
+    pub(crate) fn bonds_at(&self, dpid: Dpid, names: &dyn Ports) -> Vec<Vec<PortNo>> {
         let number = |name: &String| name.parse().ok().map(PortNo).or_else(|| names.number(name));
         let bonds = self.bonds.get(&dpid).into_iter().flatten();
         // A file may give one port by its number and by its name.

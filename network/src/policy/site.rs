@@ -229,7 +229,7 @@ impl Policy {
     }
 
     /// Returns whether any switch has rules.
-    pub fn has_rules(&self) -> bool {
+    pub(crate) fn has_rules(&self) -> bool {
         self.lists.iter().any(|assigned| !assigned.list.is_empty())
     }
 
@@ -325,7 +325,7 @@ impl Policy {
     }
 
     /// Checks all of it.
-    pub fn check(&self) -> Result<(), NoPolicy> {
+    pub(crate) fn check(&self) -> Result<(), NoPolicy> {
         self.check_within(&mut |_| true)
     }
 

@@ -66,7 +66,7 @@ pub struct Report {
 
 impl<T: Target> Reconciler<T> {
     /// Returns the reconciler of a switch that speaks `version`; it does nothing before [`Self::owned`].
-    pub fn new(version: Version) -> Self {
+    pub(crate) fn new(version: Version) -> Self {
         Self::with_table(version, TableId(0))
     }
 
@@ -234,7 +234,7 @@ impl<T: Target> Reconciler<T> {
     }
 
     /// Handles one part of a multipart reply; returns whether the query was this reconciler's.
-    pub fn multipart(
+    pub(crate) fn multipart(
         &mut self,
         xid: Xid,
         reply: &MultipartReply,
@@ -245,17 +245,17 @@ impl<T: Target> Reconciler<T> {
     }
 
     /// Handles a barrier reply; returns whether the barrier was this reconciler's.
-    pub fn barrier(&mut self, xid: Xid, now: Duration, sender: &mut dyn Sender) -> bool {
+    pub(crate) fn barrier(&mut self, xid: Xid, now: Duration, sender: &mut dyn Sender) -> bool {
         self.handle_and_tick(xid, Reply::Barrier, now, sender)
     }
 
     /// Handles an error; returns whether the message at fault was this reconciler's.
-    pub fn refused(&mut self, xid: Xid, error: &ErrorMessage, now: Duration) -> bool {
+    pub(crate) fn refused(&mut self, xid: Xid, error: &ErrorMessage, now: Duration) -> bool {
         self.handle_reply(xid, Reply::Error(error), now)
     }
 
     /// Handles `OFPT_FLOW_REMOVED`.
-    pub fn flow_removed(&mut self, removed: &FlowRemoved, now: Duration) {
+    pub(crate) fn flow_removed(&mut self, removed: &FlowRemoved, now: Duration) {
         self.handle_removed(removed, now);
     }
 

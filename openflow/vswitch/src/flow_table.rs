@@ -49,7 +49,7 @@ pub(super) struct Removed {
 
 impl Flow {
     /// Returns how long the flow has been there.
-    pub fn age(&self, now: Duration) -> Duration {
+    pub(crate) fn age(&self, now: Duration) -> Duration {
         now.saturating_sub(self.added_at)
     }
 

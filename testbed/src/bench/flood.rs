@@ -22,7 +22,7 @@ use std::time::Duration;
 
 /// The parameters.
 #[derive(Clone, Debug)]
-pub struct Request {
+pub(crate) struct Request {
     /// Emulated switches, of which one floods.
     pub switches: usize,
     /// Packet-ins a second that each raises otherwise.
@@ -110,7 +110,7 @@ impl Outcome {
 }
 
 /// Runs it.
-pub async fn run(request: &Request, tell: impl Fn(String)) -> Result<Outcome, Failure> {
+pub(crate) async fn run(request: &Request, tell: impl Fn(String)) -> Result<Outcome, Failure> {
     let (extra, baton) = (request.extra.clone(), request.baton.clone());
     let options = cluster::Options { extra, baton, ..Default::default() };
     let cluster = Cluster::start_pinned(options, request.processor).await?;

@@ -18,7 +18,7 @@ pub struct Restarted {
 }
 
 /// Restarts each node of `cluster` in turn, while `switches` raise `rate` packet-ins a second together.
-pub async fn rolling(
+pub(crate) async fn rolling(
     cluster: &mut Cluster,
     switches: &[VirtualSwitch],
     rate: u64,

@@ -20,7 +20,7 @@ pub enum Form {
 
 impl Form {
     /// Prints a line, unless the format is JSON.
-    pub fn say(self, line: impl std::fmt::Display) {
+    pub(crate) fn say(self, line: impl std::fmt::Display) {
         if self == Self::Text {
             println!("{line}");
         }
@@ -36,18 +36,18 @@ impl Form {
 }
 
 /// Writes `text` to a file.
-pub fn save(path: &Path, text: String) -> Result<(), Failure> {
+pub(crate) fn save(path: &Path, text: String) -> Result<(), Failure> {
     fs::write(path, text).context(path.display())
 }
 
 /// Writes `result` to a file, for people to read.
-pub fn save_json(path: &Path, result: &impl Serialize) -> Result<(), Failure> {
+pub(crate) fn save_json(path: &Path, result: &impl Serialize) -> Result<(), Failure> {
     let text = serde_json::to_string_pretty(result);
     save(path, text.context(path.display())?)
 }
 
 /// Renders rows in columns. The columns in `words` are aligned left, the others right.
-pub fn aligned<const COLUMNS: usize>(rows: &[[String; COLUMNS]], words: &[usize]) -> String {
+pub(crate) fn aligned<const COLUMNS: usize>(rows: &[[String; COLUMNS]], words: &[usize]) -> String {
     let width =
         |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let widths: [usize; COLUMNS] = std::array::from_fn(width);

@@ -66,7 +66,7 @@ pub struct Rates {
 
 /// From this time on, a switch has this rate.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Change {
+pub(crate) struct Change {
     pub(super) at: Duration,
     pub(super) switch: usize,
     pub(super) rate: f64,

@@ -27,7 +27,7 @@ struct Sheet {
 }
 
 /// Returns the changes of rates, sorted by time.
-pub fn read(text: &str, topology: &Topology) -> Result<Vec<Change>, String> {
+pub(crate) fn read(text: &str, topology: &Topology) -> Result<Vec<Change>, String> {
     let sheet =
         [b'\t', b';', b',', b'|'].into_iter().find_map(|delimiter| Sheet::of(text, delimiter));
     let sheet = sheet

@@ -23,7 +23,7 @@ impl Diallers {
     }
 
     /// Returns the classes of a proxy's connections: the nodes that dial them.
-    pub fn classify(&self) -> Classify {
+    pub(crate) fn classify(&self) -> Classify {
         let diallers = self.clone();
         Arc::new(move |from, to| diallers.find(from, to))
     }

@@ -12,7 +12,7 @@ use tokio::process::Command;
 
 /// A running Open vSwitch. Dropping it deletes the bridges that it has added, and stops what it has started.
 #[derive(Debug)]
-pub struct OpenVswitch {
+pub(crate) struct OpenVswitch {
     bridges: Vec<String>,
     has_started: bool,
 }
@@ -22,7 +22,7 @@ const START_LIMIT: Duration = Duration::from_secs(10);
 
 impl OpenVswitch {
     /// Starts Open vSwitch unless it runs.
-    pub async fn start() -> Result<Self, Failure> {
+    pub(crate) async fn start() -> Result<Self, Failure> {
         let is_running = async || vsctl(&["-t", "1", "show"]).await;
         let has_started = is_running().await.is_err();
         if has_started {
@@ -34,7 +34,7 @@ impl OpenVswitch {
     }
 
     /// Adds a bridge in fail mode secure, with these columns, and then runs more commands of `ovs-vsctl`.
-    pub async fn add_bridge(
+    pub(crate) async fn add_bridge(
         &mut self,
         name: &str,
         columns: &[&str],
@@ -58,12 +58,12 @@ impl Drop for OpenVswitch {
 }
 
 /// Runs `ovs-vsctl`.
-pub async fn vsctl(arguments: &[&str]) -> Result<(), Failure> {
+pub(crate) async fn vsctl(arguments: &[&str]) -> Result<(), Failure> {
     run("ovs-vsctl", arguments).await
 }
 
 /// Connects to a bridge as one more controller, and sends a hello and these messages.
-pub async fn connect(bridge: &str, first: &[Message]) -> Result<UnixStream, Failure> {
+pub(crate) async fn connect(bridge: &str, first: &[Message]) -> Result<UnixStream, Failure> {
     let folder =
         std::env::var_os("OVS_RUNDIR").map_or("/var/run/openvswitch".into(), PathBuf::from);
     let hello = Hello::offering(&[Version::V1_3]).map(Message::Hello);
@@ -78,13 +78,13 @@ pub async fn connect(bridge: &str, first: &[Message]) -> Result<UnixStream, Fail
 }
 
 /// Appends a short message in OpenFlow 1.3.
-pub fn append(message: Message, out: &mut Vec<u8>) {
+pub(crate) fn append(message: Message, out: &mut Vec<u8>) {
     // Only a message of more than 64 KiB fails.
     let _ = Frame { version: Version::V1_3, xid: Xid(1), message }.encode(out);
 }
 
 /// Takes the complete messages out of `inbox`, and skips those that are malformed.
-pub fn messages(inbox: &mut BytesMut) -> impl Iterator<Item = Message> {
+pub(crate) fn messages(inbox: &mut BytesMut) -> impl Iterator<Item = Message> {
     let frames = std::iter::from_fn(|| framing::next_frame(inbox).ok().flatten());
     frames.filter_map(|bytes| Some(Frame::decode(&bytes).ok()?.message))
 }

@@ -41,7 +41,7 @@ impl Default for Ledger {
 
 impl Ledger {
     /// Returns an empty ledger that remembers the last `bound` packet-ins.
-    pub fn new(bound: usize) -> Self {
+    pub(crate) fn new(bound: usize) -> Self {
         Self {
             open: History::default(),
             bound: bound.max(1),
@@ -62,13 +62,13 @@ impl Ledger {
     }
 
     /// Returns an empty ledger whose first packet-in is `number`.
-    pub fn starting_at(number: u64) -> Self {
+    pub(crate) fn starting_at(number: u64) -> Self {
         Self { open: History::starting_at(number), ..Self::default() }
     }
 
     /// Returns an empty ledger that continues the numbering, and forgets nothing.
     #[must_use]
-    pub fn unbounded_successor(&self) -> Self {
+    pub(crate) fn unbounded_successor(&self) -> Self {
         Self { open: History::starting_at(self.next_number()), ..Self::new(usize::MAX) }
     }
 
@@ -83,17 +83,17 @@ impl Ledger {
     }
 
     /// Returns the number of the next packet-in.
-    pub fn next_number(&self) -> u64 {
+    pub(crate) fn next_number(&self) -> u64 {
         self.open.next_number()
     }
 
     /// Records that a packet came for which there was no controller to ask: it is no packet-in.
-    pub fn unheard(&mut self) {
+    pub(crate) fn unheard(&mut self) {
         self.unheard += 1;
     }
 
     /// Records the next packet-in, raised at `at` microseconds, and returns its number.
-    pub fn raise(&mut self, at: u64) -> u64 {
+    pub(crate) fn raise(&mut self, at: u64) -> u64 {
         self.raise_to(at, Recipients::default())
     }
 
@@ -138,7 +138,7 @@ impl Ledger {
     }
 
     /// Returns the counts so far; what waits is not lost yet.
-    pub fn tally(&self) -> Tally {
+    pub(crate) fn tally(&self) -> Tally {
         Tally {
             answered: self.answered,
             waiting: self.waiting,
@@ -150,22 +150,22 @@ impl Ledger {
     }
 
     /// Returns how many packet-ins wait for their first answer.
-    pub fn waiting(&self) -> u64 {
+    pub(crate) fn waiting(&self) -> u64 {
         self.waiting
     }
 
     /// Returns the numbers that wait for their first answer, at most `limit` of them, oldest first.
-    pub fn missing(&self, limit: usize) -> Vec<u64> {
+    pub(crate) fn missing(&self, limit: usize) -> Vec<u64> {
         self.open.unanswered().map(|(number, _)| number).take(limit).collect()
     }
 
     /// Returns when `number` was raised, in microseconds, if that is in the ledger.
-    pub fn raised_at(&self, number: u64) -> Option<u64> {
+    pub(crate) fn raised_at(&self, number: u64) -> Option<u64> {
         self.open.get(number).map(|packet| packet.raised_at)
     }
 
     /// Returns the time in microseconds and the recipients of each unanswered packet-in.
-    pub fn unanswered(&self) -> impl Iterator<Item = (u64, Recipients)> {
+    pub(crate) fn unanswered(&self) -> impl Iterator<Item = (u64, Recipients)> {
         self.open.unanswered().map(|(_, packet)| (packet.raised_at, packet.recipients))
     }
 
@@ -177,12 +177,12 @@ impl Ledger {
     }
 
     /// Returns when packet-ins were answered for the second time, in microseconds.
-    pub fn answered_again(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn answered_again(&self) -> impl Iterator<Item = u64> {
         self.open.packets().filter_map(|(_, packet)| Some(packet.repeats.first()?.at))
     }
 
     /// Returns how many packet-ins were answered at least once.
-    pub fn answers(&self) -> u64 {
+    pub(crate) fn answers(&self) -> u64 {
         self.answered
     }
 

@@ -34,7 +34,7 @@ impl PortBlock {
     }
 
     /// Ports in a block.
-    pub const SIZE: usize = SPAN as usize - 1;
+    pub(crate) const SIZE: usize = SPAN as usize - 1;
 
     /// Returns the next port of the block, or `None` after the last.
     pub fn take(&mut self) -> Option<u16> {
@@ -46,7 +46,7 @@ impl PortBlock {
     }
 
     /// Returns the port that is held open as the block's lock.
-    pub fn lock(&self) -> io::Result<u16> {
+    pub(crate) fn lock(&self) -> io::Result<u16> {
         self.lock.local_addr().map(|addr| addr.port())
     }
 }

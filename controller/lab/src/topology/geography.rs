@@ -17,20 +17,20 @@ pub(super) fn fibre_delay(km: f64) -> Duration {
 
 impl Position {
     /// Returns the place at these degrees, if there is one.
-    pub fn new(latitude: f64, longitude: f64) -> Option<Self> {
+    pub(crate) fn new(latitude: f64, longitude: f64) -> Option<Self> {
         let (north, east) = (latitude.to_radians(), longitude.to_radians());
         let vector = [north.cos() * east.cos(), north.cos() * east.sin(), north.sin()];
         (latitude.abs() <= 90.0 && longitude.abs() <= 360.0).then_some(Self(vector))
     }
 
     /// Returns the one-way delay along the great circle.
-    pub fn delay_to(self, other: Self) -> Duration {
+    pub(crate) fn delay_to(self, other: Self) -> Duration {
         let cosine: f64 = self.0.iter().zip(other.0).map(|(one, other)| one * other).sum();
         fibre_delay(cosine.clamp(-1.0, 1.0).acos() * EARTH_RADIUS_KM)
     }
 
     /// Returns its longitude and its latitude.
-    pub fn degrees(self) -> [f64; 2] {
+    pub(crate) fn degrees(self) -> [f64; 2] {
         let [x, y, z] = self.0;
         [y.atan2(x), z.clamp(-1.0, 1.0).asin()].map(|it| (it.to_degrees() * 1e5).round() / 1e5)
     }

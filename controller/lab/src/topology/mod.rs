@@ -23,7 +23,8 @@ pub use generated::GENERATED;
 pub use geography::Position;
 pub(crate) use graph::{Coordinates, DelayUnit, Hints};
 pub(crate) use link::{Link, Quality};
-pub use network::{MAX_DELAY, MAX_NODES, MAX_SIMULATED_NODES, Network, Node, Place};
+pub(crate) use network::{MAX_DELAY, MAX_NODES};
+pub use network::{MAX_SIMULATED_NODES, Network, Node, Place};
 pub(crate) use placement::Placement;
 
 use graph::{Fields, Graph};
@@ -55,12 +56,12 @@ pub struct Switch {
 }
 
 /// The largest network of the Topology Zoo has 754 switches and 899 links.
-pub const MAX_SWITCHES: usize = 1_000;
+pub(crate) const MAX_SWITCHES: usize = 1_000;
 const MAX_LINKS: usize = 50_000;
 
 impl Topology {
     /// Reads GraphML, GML, node-link JSON, or a network of SNDlib or Repetita.
-    pub fn read(text: &str) -> Result<Self, String> {
+    pub(crate) fn read(text: &str) -> Result<Self, String> {
         Self::read_with(text, Hints::default())
     }
 
@@ -69,7 +70,7 @@ impl Topology {
     }
 
     /// Reads a traffic matrix for this topology; returns the share of all traffic that enters at each switch.
-    pub fn read_demands(&self, text: &str) -> Result<Vec<f64>, String> {
+    pub(crate) fn read_demands(&self, text: &str) -> Result<Vec<f64>, String> {
         let ids: BTreeMap<_, _> = self.switches.iter().map(|it| &it.id).zip(0..).collect();
         let mut sums = vec![0.0; self.switches.len()];
         for (source, volume) in Graph::read(text)?.demands {
@@ -85,7 +86,7 @@ impl Topology {
     }
 
     /// Returns the index of the switch with this label, id or name, in any letter case. If the file has names like `s1`, only those count.
-    pub fn find(&self, name: &str) -> Result<usize, String> {
+    pub(crate) fn find(&self, name: &str) -> Result<usize, String> {
         let wanted = name.trim().to_lowercase();
         let having = |text: &dyn Fn(usize) -> String| {
             let found =
@@ -126,7 +127,7 @@ impl Topology {
     }
 
     /// Returns the neighbours of each switch, once for each link.
-    pub fn neighbours(&self) -> Vec<Vec<usize>> {
+    pub(crate) fn neighbours(&self) -> Vec<Vec<usize>> {
         let mut neighbours = vec![Vec::new(); self.switches.len()];
         for &[one, other] in &self.links {
             neighbours[one].push(other);

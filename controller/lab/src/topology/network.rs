@@ -41,13 +41,13 @@ pub enum Place {
 }
 
 /// The initial members of a cluster.
-pub const MAX_NODES: usize = 9;
+pub(crate) const MAX_NODES: usize = 9;
 /// The nodes of an experiment in virtual time.
 pub const MAX_SIMULATED_NODES: usize = 64;
 /// The nodes of a cluster that vote.
 const VOTERS: usize = 5;
 /// The longest delay between two places.
-pub const MAX_DELAY: Duration = Duration::from_secs(1);
+pub(crate) const MAX_DELAY: Duration = Duration::from_secs(1);
 
 impl Network {
     /// Takes the delays from the shortest paths. A link without coordinates has `link_delay`.
@@ -123,7 +123,7 @@ impl Network {
     }
 
     /// Returns each node with each later node, and with each switch.
-    pub fn pairs(&self) -> impl Iterator<Item = (Place, Place)> + use<> {
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (Place, Place)> + use<> {
         let (nodes, switches) = (self.nodes.len() as u64, self.topology.switches.len());
         (1..=nodes).flat_map(move |node| {
             let others =
@@ -156,7 +156,7 @@ impl Network {
     }
 
     /// Returns the time from a node's proposal until it has the leader's answer, without disks.
-    pub fn commit_time(&self, by: u64, leader: u64) -> Duration {
+    pub(crate) fn commit_time(&self, by: u64, leader: u64) -> Duration {
         let from_leader = |node| self.delay(Place::Node(leader), Place::Node(node));
         let mut delays: Vec<_> =
             (1..=self.nodes.len().min(VOTERS) as u64).map(from_leader).collect();

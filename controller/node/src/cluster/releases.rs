@@ -45,7 +45,7 @@ impl Release {
     }
 
     /// Returns the first release, which sends no announcement.
-    pub fn first() -> Self {
+    pub(crate) fn first() -> Self {
         Self { version: "0.1.0".to_owned(), supports: Level::FIRST }
     }
 

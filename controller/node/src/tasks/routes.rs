@@ -71,7 +71,7 @@ pub(crate) async fn run(
 }
 
 /// Returns every connection with the route that it should have.
-pub fn plan(
+pub(crate) fn plan(
     consensus: &Consensus,
     topology: &Topology,
     directory: &Directory,

@@ -70,13 +70,13 @@ pub enum IdentityError {
 }
 
 /// Returns the identity in a DER certificate.
-pub fn identity_of(der: &[u8]) -> Result<Identity, IdentityError> {
+pub(crate) fn identity_of(der: &[u8]) -> Result<Identity, IdentityError> {
     CertificateInfo::of(der)?.identity()
 }
 
 impl Identity {
     /// Returns whether it is a node, by number or by name.
-    pub fn is_node(&self) -> bool {
+    pub(crate) fn is_node(&self) -> bool {
         matches!(self, Self::Node(_) | Self::NamedNode(_))
     }
 
@@ -87,7 +87,7 @@ impl Identity {
     }
 
     /// Returns the name of the folder of its certificate.
-    pub fn folder(&self) -> String {
+    pub(crate) fn folder(&self) -> String {
         match self {
             Self::Node(id) => format!("node-{id}"),
             Self::NamedNode(name) => format!("node-{name}"),
@@ -97,7 +97,7 @@ impl Identity {
     }
 
     /// Returns the URIs that encode this identity.
-    pub fn uris(&self) -> Vec<String> {
+    pub(crate) fn uris(&self) -> Vec<String> {
         let words = match self {
             Self::NamedNode(name) => vec![format!("node/{name}")],
             Self::Node(id) => vec![format!("node/{id}")],

@@ -36,7 +36,7 @@ pub struct CertificateInfo {
 
 impl CertificateInfo {
     /// Reads a certificate in DER.
-    pub fn of(der: &[u8]) -> Result<Self, IdentityError> {
+    pub(crate) fn of(der: &[u8]) -> Result<Self, IdentityError> {
         let unreadable = |error: &dyn ToString| IdentityError::Unreadable(error.to_string());
         let (_, certificate) =
             X509Certificate::from_der(der).map_err(|error| unreadable(&error))?;

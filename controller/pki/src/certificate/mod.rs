@@ -8,6 +8,7 @@ mod info;
 pub(crate) mod secret;
 mod serial;
 
-pub use identity::{Identity, IdentityError, Role, RoleError, identity_of, name, node_name};
+pub(crate) use identity::identity_of;
+pub use identity::{Identity, IdentityError, Role, RoleError, name, node_name};
 pub use info::CertificateInfo;
 pub use serial::{Serial, SerialError};

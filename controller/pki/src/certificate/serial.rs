@@ -16,13 +16,13 @@ pub struct SerialError;
 
 impl Serial {
     /// Returns the serial number with these big-endian bytes.
-    pub fn of(bytes: &[u8]) -> Self {
+    pub(crate) fn of(bytes: &[u8]) -> Self {
         let zeros = bytes.iter().take_while(|byte| **byte == 0).count();
         Self(bytes[zeros..].to_vec())
     }
 
     /// Returns its bytes, the highest first.
-    pub fn bytes(&self) -> &[u8] {
+    pub(crate) fn bytes(&self) -> &[u8] {
         &self.0
     }
 }

@@ -29,10 +29,10 @@ pub enum Authority {
 
 impl Authority {
     /// All of them.
-    pub const ALL: [Self; 3] = [Self::Node, Self::Switch, Self::Admin];
+    pub(crate) const ALL: [Self; 3] = [Self::Node, Self::Switch, Self::Admin];
 
     /// Returns its name.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Node => "node",
             Self::Switch => "switch",

@@ -20,7 +20,7 @@ pub fn node(id: u64) -> Subject {
     Subject::new(Identity::Node(NodeId(id)), vec!["127.0.0.1".to_owned(), "ctl.test".to_owned()])
 }
 
-pub fn switch(name: &str) -> Subject {
+pub(crate) fn switch(name: &str) -> Subject {
     let dpids = vec![Dpid(1), Dpid(0xab)];
     Subject::new(Identity::Switch { name: name.to_owned(), dpids }, vec![])
 }

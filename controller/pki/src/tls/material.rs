@@ -24,7 +24,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// A node's folder: its identity and its trusted CAs.
-pub struct Material {
+pub(crate) struct Material {
     /// The node; 0 if its certificate has its name.
     pub node: NodeId,
     pub(super) identity: Identity,
@@ -41,7 +41,7 @@ pub struct Material {
 
 impl Material {
     /// Reads a node's folder, and checks that other nodes would accept its certificate.
-    pub fn load(dir: &Path) -> Result<Self, MaterialError> {
+    pub(crate) fn load(dir: &Path) -> Result<Self, MaterialError> {
         Self::load_from(&Folder::new(dir))
     }
 

@@ -27,17 +27,18 @@ mod trusted;
 mod verifier;
 mod watcher;
 
-pub use crate::certificate::{Identity, IdentityError, Role, identity_of};
+pub(crate) use crate::certificate::identity_of;
+pub use crate::certificate::{Identity, IdentityError, Role};
 pub use accept::{Refused, accept};
 pub use client::ClientMaterial;
 pub use config::H2;
 pub use error::{MaterialError, Problem};
 pub use explain::{explain, handshake};
 pub use folder::Folder;
-pub use material::Material;
+pub(crate) use material::Material;
 pub use roster::Roster;
 pub use stream::{ClientSettings, Secured, ServerSettings};
-pub use verifier::WrongServer;
+pub(crate) use verifier::WrongServer;
 pub use watcher::Watcher;
 
 use crate::certificate::CertificateInfo;
@@ -152,7 +153,7 @@ impl Tls {
     }
 
     /// Returns the settings of the OpenFlow port.
-    pub fn switches(&self) -> Arc<ServerConfig> {
+    pub(crate) fn switches(&self) -> Arc<ServerConfig> {
         self.in_use().switches.clone()
     }
 
@@ -170,7 +171,7 @@ impl Tls {
     }
 
     /// Returns the settings of the admin port, which serves gRPC, and REST over HTTP/1.1 or 2.
-    pub fn admin_server(&self) -> Arc<ServerConfig> {
+    pub(crate) fn admin_server(&self) -> Arc<ServerConfig> {
         self.in_use().admin.clone()
     }
 
@@ -180,7 +181,7 @@ impl Tls {
     }
 
     /// Returns when the node's certificate expires, in milliseconds since 1970.
-    pub fn not_after_ms(&self) -> u64 {
+    pub(crate) fn not_after_ms(&self) -> u64 {
         self.in_use().material.not_after_ms
     }
 

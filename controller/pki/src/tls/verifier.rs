@@ -24,7 +24,7 @@ pub(super) struct NodeVerifier {
 /// The server is not the node that was dialled.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{found} answers, not {}", meant(*.expected))]
-pub struct WrongServer {
+pub(crate) struct WrongServer {
     /// The node that was dialled; `None` if any would have done.
     pub expected: Option<NodeId>,
     /// The actual identity.

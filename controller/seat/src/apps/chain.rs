@@ -34,7 +34,7 @@ pub enum Presence {
 
 /// The applications of a node, and the events of one switch that have not taken effect.
 #[derive(Clone, Debug)]
-pub struct Chain {
+pub(crate) struct Chain {
     apps: Vec<Member>,
     jobs: VecDeque<Job>,
     number: u64,
@@ -53,7 +53,7 @@ struct Member {
 
 /// One event on its way along the chain.
 #[derive(Clone, Debug)]
-pub struct Job {
+pub(crate) struct Job {
     /// The event.
     pub event: Event,
     /// The replies so far, each with the place of its application.
@@ -71,7 +71,7 @@ pub struct Job {
 
 /// A question to an application.
 #[derive(Debug)]
-pub struct Question<'a> {
+pub(crate) struct Question<'a> {
     /// The application's place.
     pub app: usize,
     /// Whether it needs the state first.
@@ -85,25 +85,25 @@ pub struct Question<'a> {
 }
 
 /// Events of one switch that are asked at once.
-pub const WINDOW: usize = 256;
+pub(crate) const WINDOW: usize = 256;
 /// Events besides packet-ins that wait for an application; further ones are dropped.
 const MAX_JOBS: usize = 16_384;
 
 impl Chain {
     /// Returns a chain of applications that are away. Events get numbers above `number`.
-    pub fn new(apps: usize, number: u64) -> Self {
+    pub(crate) fn new(apps: usize, number: u64) -> Self {
         let member =
             Member { presence: Presence::Away, is_loaded: false, has_gained: false, guards: false };
         Self { apps: vec![member; apps], jobs: VecDeque::new(), number }
     }
 
     /// Returns how an application serves.
-    pub fn presence(&self, app: usize) -> Presence {
+    pub(crate) fn presence(&self, app: usize) -> Presence {
         self.apps[app].presence
     }
 
     /// Records how an application serves; returns whether the chain has restarted for it.
-    pub fn set_presence(&mut self, app: usize, presence: Presence) -> bool {
+    pub(crate) fn set_presence(&mut self, app: usize, presence: Presence) -> bool {
         let has_changed = self.apps[app].presence != presence;
         if has_changed {
             self.restart();
@@ -124,17 +124,17 @@ impl Chain {
     }
 
     /// Returns how many events wait.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.jobs.len()
     }
 
     /// Returns whether none does.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.jobs.is_empty()
     }
 
     /// Adds an event for one application, or for all.
-    pub fn push(&mut self, event: Event, only: Option<usize>) {
+    pub(crate) fn push(&mut self, event: Event, only: Option<usize>) {
         let is_repeat = matches!(event, Event::Tick | Event::Changed)
             && self
                 .jobs
@@ -169,7 +169,7 @@ impl Chain {
     }
 
     /// Puts [`Event::Gained`] first for each application that lacks it. To be called before the first question after a restart.
-    pub fn greet(&mut self) {
+    pub(crate) fn greet(&mut self) {
         for (app, member) in self.apps.iter().enumerate().rev() {
             let is_due = matches!(member.presence, Presence::Up { .. })
                 && !member.has_gained
@@ -186,7 +186,7 @@ impl Chain {
     }
 
     /// Asks each event as far along the chain as the order allows.
-    pub fn ask(&mut self, mut ask: impl FnMut(Question<'_>)) {
+    pub(crate) fn ask(&mut self, mut ask: impl FnMut(Question<'_>)) {
         // Earlier events have been asked at all applications below this place.
         let mut open = self.apps.len();
         for job in self.jobs.iter_mut().take(2 * WINDOW) {
@@ -220,7 +220,7 @@ impl Chain {
     }
 
     /// Takes in the replies of an application, in order. Those to questions before a restart are dropped.
-    pub fn take_replies(&mut self, app: usize, replies: Vec<Reply>) {
+    pub(crate) fn take_replies(&mut self, app: usize, replies: Vec<Reply>) {
         let mut jobs = self
             .jobs
             .iter_mut()
@@ -236,17 +236,17 @@ impl Chain {
     }
 
     /// Returns the next event, and whether all its replies are there.
-    pub fn next(&self) -> Option<(&Event, bool)> {
+    pub(crate) fn next(&self) -> Option<(&Event, bool)> {
         self.jobs.front().map(|job| (&job.event, job.ahead.is_empty()))
     }
 
     /// Returns the application and the number of the oldest open question.
-    pub fn awaited(&self) -> Option<(usize, u64)> {
+    pub(crate) fn awaited(&self) -> Option<(usize, u64)> {
         self.jobs.front().and_then(|job| Some((job.ahead.start, job.asked?)))
     }
 
     /// Takes the next event out, to let it take effect.
-    pub fn pop(&mut self) -> Option<Job> {
+    pub(crate) fn pop(&mut self) -> Option<Job> {
         let job = self.jobs.pop_front()?;
         if job.event == Event::Gained {
             self.apps[job.places.start].has_gained = true;
@@ -265,7 +265,7 @@ impl Chain {
     }
 
     /// Forgets all questions and replies. The caller adds the packets and the agendas' events again; other events stay.
-    pub fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         if self.jobs.iter().any(|job| !job.is_new()) {
             self.reload();
         }
@@ -278,12 +278,12 @@ impl Chain {
     }
 
     /// Has every application get the state again before its next event.
-    pub fn reload(&mut self) {
+    pub(crate) fn reload(&mut self) {
         self.apps.iter_mut().for_each(|member| member.is_loaded = false);
     }
 
     /// Forgets all events, because the switch is another node's.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.jobs.clear();
         self.apps
             .iter_mut()

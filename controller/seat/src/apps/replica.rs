@@ -78,12 +78,12 @@ const MAX_WAITING: usize = 4_096;
 
 impl Piece {
     /// Returns the bytes that [`Self::decode`] reads.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
     /// Reads a piece.
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         postcard::from_bytes(bytes).ok()
     }
 
@@ -158,7 +158,7 @@ impl Replica {
     }
 
     /// Returns whether this is the owner's newest state, as far as this node knows.
-    pub fn is_current(&self) -> bool {
+    pub(crate) fn is_current(&self) -> bool {
         self.is_current && !self.awaits()
     }
 
@@ -191,7 +191,7 @@ impl Replica {
     }
 
     /// Records that changes may have been missed.
-    pub fn doubt(&mut self) {
+    pub(crate) fn doubt(&mut self) {
         self.is_current = false;
     }
 
@@ -201,18 +201,18 @@ impl Replica {
     }
 
     /// Waits for the version that a hand-over has named, or stops waiting.
-    pub fn want(&mut self, version: Option<Version>) {
+    pub(crate) fn want(&mut self, version: Option<Version>) {
         self.wanted = version;
         self.catch_up();
     }
 
     /// Returns whether the version that a hand-over has named is still missing.
-    pub fn awaits(&self) -> bool {
+    pub(crate) fn awaits(&self) -> bool {
         self.wanted.is_some_and(|wanted| Some(wanted) != self.version)
     }
 
     /// Makes this the state that all further changes start from; returns whether it was current.
-    pub fn lead(&mut self, token: Token) -> bool {
+    pub(crate) fn lead(&mut self, token: Token) -> bool {
         let was_current = self.is_current();
         if !was_current {
             self.version =
@@ -225,7 +225,7 @@ impl Replica {
     }
 
     /// Makes the owner's changes, and keeps them for the next entry.
-    pub fn change(&mut self, app: &str, version: u32, changes: Vec<Change>) {
+    pub(crate) fn change(&mut self, app: &str, version: u32, changes: Vec<Change>) {
         if changes.is_empty() && self.state(app).is_none_or(|state| state.version == version) {
             return;
         }
@@ -269,12 +269,12 @@ impl Replica {
     }
 
     /// Returns the bytes of the changes since the last entry.
-    pub fn unsent_bytes(&self) -> usize {
+    pub(crate) fn unsent_bytes(&self) -> usize {
         self.unsent_bytes
     }
 
     /// Returns the next entry, which may have no changes.
-    pub fn publish(&mut self, token: Token) -> Vec<Piece> {
+    pub(crate) fn publish(&mut self, token: Token) -> Vec<Piece> {
         let Some(from) = self.version else { return Vec::new() };
         let count = self.least_count.max(from.count + 1);
         let to = *self.version.insert(Version { token: token.max(from.token), count });
@@ -283,13 +283,13 @@ impl Replica {
     }
 
     /// Returns the whole state, unless the other node `has` this version. All changes must have been published.
-    pub fn copy(&self, has: Option<Version>) -> Vec<Piece> {
+    pub(crate) fn copy(&self, has: Option<Version>) -> Vec<Piece> {
         let version = self.version.filter(|version| Some(*version) != has);
         version.map(|version| Piece::of(&(version, &self.states))).unwrap_or_default()
     }
 
     /// Takes in a piece of another node's entry.
-    pub fn take_entry(&mut self, piece: Piece) {
+    pub(crate) fn take_entry(&mut self, piece: Piece) {
         let Some(entry) = self.entry.add::<Entry>(piece) else { return };
         self.confirmed.iter_mut().for_each(|confirmed| confirmed.follow(entry.clone()));
         self.follow(entry);
@@ -304,7 +304,7 @@ impl Replica {
     }
 
     /// Takes in a piece of a whole copy.
-    pub fn take_copy(&mut self, piece: Piece) {
+    pub(crate) fn take_copy(&mut self, piece: Piece) {
         if let Some(copy) = self.copy.add::<(Version, States)>(piece) {
             self.offered = Some(copy);
             self.catch_up();
@@ -312,7 +312,7 @@ impl Replica {
     }
 
     /// Takes a copy that no entry has followed, for want of a better one.
-    pub fn take_offered(&mut self) {
+    pub(crate) fn take_offered(&mut self) {
         if let Some((version, states)) =
             self.offered.take().filter(|(it, _)| Some(*it) > self.version)
         {

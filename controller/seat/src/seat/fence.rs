@@ -5,7 +5,7 @@ use openflow::Message;
 
 /// In what capacity a message is sent.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub enum Right {
+pub(crate) enum Right {
     /// As the node that answers for the switch.
     Owner,
     /// As a party of an open migration, in a step of its protocol.

@@ -58,7 +58,7 @@ pub use apps::Obstacle;
 pub use backlog::{Backlog, Room};
 pub use cuts::Cut;
 pub use delivery::{CopiesNote, Unconfirmed};
-pub use fence::Right;
+pub(crate) use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
 pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};
 pub use hand_over::LongestWait;

@@ -15,7 +15,7 @@ use openflow::{
 const ETHERTYPE: u16 = 0x88b5;
 
 /// Returns the command that sets the cursor.
-pub fn write(position: Position, table: TableId) -> Message {
+pub(crate) fn write(position: Position, table: TableId) -> Message {
     let fields = Match::any().with(key::IN_PORT, PortNo::CONTROLLER).with(key::ETH_TYPE, ETHERTYPE);
     let (after, count) = (u32::from(position.after), position.count & Name::MASK);
     let cookie = CURSOR | u64::from(after) << 24 | u64::from(count);
@@ -23,12 +23,12 @@ pub fn write(position: Position, table: TableId) -> Message {
 }
 
 /// Returns the command that deletes it.
-pub fn delete() -> Message {
+pub(crate) fn delete() -> Message {
     Message::FlowMod(FlowMod::delete().with_cookie_filter(CURSOR, MASK))
 }
 
 /// Returns the request that reads it.
-pub fn request() -> Message {
+pub(crate) fn request() -> Message {
     let request = FlowStatsRequest { cookie: CURSOR, cookie_mask: MASK, ..FlowStatsRequest::all() };
     Message::MultipartRequest(MultipartRequest::new(MultipartRequestBody::Flow(request)))
 }

@@ -35,7 +35,7 @@ pub(crate) struct Stream {
 
 /// An entry of the stream.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub struct Stamp {
+pub(crate) struct Stamp {
     /// Its number in this session.
     pub number: u64,
     /// Its position, which is the same at every node.

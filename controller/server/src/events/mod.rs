@@ -18,7 +18,7 @@ use tokio::sync::watch;
 
 /// The events of the latest log entries.
 #[derive(Debug)]
-pub struct EventBuffer {
+pub(crate) struct EventBuffer {
     inner: Mutex<Inner>,
     /// Revision of the newest event.
     newest: watch::Sender<u64>,
@@ -53,7 +53,7 @@ pub fn log_observer()
 
 /// The requested events have left the buffer.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct TooOld {
+pub(crate) struct TooOld {
     /// The revision after which all are kept.
     pub after: u64,
 }
@@ -77,7 +77,7 @@ impl Default for EventBuffer {
 
 impl EventBuffer {
     /// Records the changes of a log entry.
-    pub fn note(&self, state: &Ownership, change: &StateChange, revision: Revision) {
+    pub(crate) fn note(&self, state: &Ownership, change: &StateChange, revision: Revision) {
         let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
         let StateChange::Applied(changes) = change else {
             *inner = Inner {
@@ -112,7 +112,7 @@ impl EventBuffer {
     ///
     /// # Errors
     /// Fails if some of them have been dropped.
-    pub fn since(&self, revision: u64) -> Result<Vec<Arc<WatchReply>>, TooOld> {
+    pub(crate) fn since(&self, revision: u64) -> Result<Vec<Arc<WatchReply>>, TooOld> {
         Ok(self.each_since(revision)?.map(Arc::new).collect())
     }
 
@@ -146,7 +146,7 @@ impl EventBuffer {
     }
 
     /// Subscribes to the revision of the newest event.
-    pub fn newest(&self) -> watch::Receiver<u64> {
+    pub(crate) fn newest(&self) -> watch::Receiver<u64> {
         self.newest.subscribe()
     }
 }

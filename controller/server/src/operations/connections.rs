@@ -84,7 +84,7 @@ impl Operations {
 }
 
 /// Returns the name of a connection, and its hosts unless it is withdrawn.
-pub fn read(change: &proto::ConnectionChange) -> Result<(String, Option<Pair>), Status> {
+pub(crate) fn read(change: &proto::ConnectionChange) -> Result<(String, Option<Pair>), Status> {
     let proto::ConnectionChange { name, hosts, vlan, .. } = change;
     let hosts: Vec<_> = hosts.iter().map(|host| parse(host)).collect::<Result<_, _>>()?;
     let pair = match hosts[..] {

@@ -57,7 +57,7 @@ mod watch;
 mod why;
 mod written;
 
-pub use connections::read as read_connection;
+pub(crate) use connections::read as read_connection;
 pub(super) use migrations::Migrations;
 pub(super) use names::Names;
 pub(super) use request::{Attributed, Summary, summarize};

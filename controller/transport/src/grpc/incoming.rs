@@ -17,7 +17,7 @@ use tokio_stream::{Stream, StreamExt};
 ///
 /// Handshakes run on `runtime`; connections then move to the consumer's runtime. `tls` is called for each connection, and returns
 /// `None` for plain text.
-pub fn incoming<F>(
+pub(crate) fn incoming<F>(
     listener: Arc<Listener>,
     socket: tokio::net::TcpListener,
     tls: F,

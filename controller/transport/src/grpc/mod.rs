@@ -16,7 +16,8 @@ mod incoming;
 mod tests;
 
 pub use accepted::{Accepted, Caller};
-pub use incoming::{incoming, incoming_on};
+pub(crate) use incoming::incoming;
+pub use incoming::incoming_on;
 
 use crate::security::Security;
 use baton_log::audit::{Audit, Principal};

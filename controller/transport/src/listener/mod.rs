@@ -93,7 +93,7 @@ impl Listener {
     }
 
     /// Accepts connections from `socket` for ever, and spawns `handle` for each on the current runtime.
-    pub async fn open<F: Future<Output = ()> + Send + 'static>(
+    pub(crate) async fn open<F: Future<Output = ()> + Send + 'static>(
         self: Arc<Self>,
         socket: tokio::net::TcpListener,
         handle: impl Fn(tokio::net::TcpStream, Connection, Eviction) -> F,

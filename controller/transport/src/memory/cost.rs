@@ -43,7 +43,7 @@ pub fn of_protobuf(message: &[u8]) -> usize {
 }
 
 /// Returns the bytes for the fields of a message that may be messages themselves.
-pub fn of_fields(message: &[u8]) -> usize {
+pub(crate) fn of_fields(message: &[u8]) -> usize {
     count_fields(message, MESSAGE_DEPTH).saturating_mul(2 * ITEM)
 }
 

@@ -16,7 +16,7 @@ use openflow::Dpid;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Switches times nodes up to which a change is solved exactly.
-pub const MAX_VARIABLES: usize = 60;
+pub(crate) const MAX_VARIABLES: usize = 60;
 
 /// The nodes that each switch of a change may have.
 type Options = BTreeMap<Dpid, Vec<NodeId>>;

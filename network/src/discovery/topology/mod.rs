@@ -57,7 +57,7 @@ pub(crate) type End = (Dpid, PortNo);
 
 /// Counts of losses since this node started; each may make learnt addresses stale.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub struct Losses {
+pub(crate) struct Losses {
     /// Cables.
     links: u64,
     /// Segments whose serving port changed or vanished: the tree does not show which hosts are in them.
@@ -79,7 +79,7 @@ struct Wire {
 
 impl Topology {
     /// Returns the graph of cables alone.
-    pub fn new(links: impl IntoIterator<Item = Link>) -> Self {
+    pub(crate) fn new(links: impl IntoIterator<Item = Link>) -> Self {
         Self::with_segments(links, [])
     }
 
@@ -229,7 +229,7 @@ impl Topology {
     }
 
     /// Returns the switches that go on forwarding without a controller.
-    pub fn unattended(&self) -> &BTreeSet<Dpid> {
+    pub(crate) fn unattended(&self) -> &BTreeSet<Dpid> {
         &self.unattended
     }
 
@@ -261,17 +261,17 @@ impl Topology {
     }
 
     /// Returns what was lost since this node started.
-    pub fn losses(&self) -> Losses {
+    pub(crate) fn losses(&self) -> Losses {
         self.losses
     }
 
     /// Returns whether the cluster knows of `link` in just this direction.
-    pub fn contains(&self, link: &Link) -> bool {
+    pub(crate) fn contains(&self, link: &Link) -> bool {
         self.links_at(link.to, link.to_port).any(|known| known == *link)
     }
 
     /// Returns the same for a link that only broadcast probes cross.
-    pub fn contains_path(&self, path: &Link) -> bool {
+    pub(crate) fn contains_path(&self, path: &Link) -> bool {
         self.paths_at(path.to, path.to_port).any(|known| known == *path)
     }
 
@@ -292,23 +292,23 @@ impl Topology {
 
     /// Returns whether a port accepts frames. A cable outside the tree does: the sender briefly has another topology, or learnt the
     /// address on that cable, and no frame is flooded twice. In a segment, another port handles each frame.
-    pub fn carries(&self, dpid: Dpid, port: PortNo) -> bool {
+    pub(crate) fn carries(&self, dpid: Dpid, port: PortNo) -> bool {
         self.floods(dpid, port) || self.is_cable(dpid, port)
     }
 
     /// Returns the ports of a switch that links end at, by number.
-    pub fn link_ports(&self, dpid: Dpid) -> impl Iterator<Item = PortNo> {
+    pub(crate) fn link_ports(&self, dpid: Dpid) -> impl Iterator<Item = PortNo> {
         self.ends.range(ports_of(dpid)).map(|((_, port), _)| *port)
     }
 
     /// Returns the incoming links of a switch.
-    pub fn links_to(&self, dpid: Dpid) -> impl Iterator<Item = Link> {
+    pub(crate) fn links_to(&self, dpid: Dpid) -> impl Iterator<Item = Link> {
         let wires = self.ends.range(ports_of(dpid)).flat_map(|(_, wire)| &wire.links);
         ending_at(dpid, wires)
     }
 
     /// Returns the same of links that only broadcast probes cross.
-    pub fn paths_to(&self, dpid: Dpid) -> impl Iterator<Item = Link> {
+    pub(crate) fn paths_to(&self, dpid: Dpid) -> impl Iterator<Item = Link> {
         let wires = self.ends.range(ports_of(dpid)).flat_map(|(_, wire)| &wire.paths);
         ending_at(dpid, wires)
     }
@@ -330,12 +330,12 @@ impl Topology {
     }
 
     /// Returns whether a port receives its own frames, through a loop behind it.
-    pub fn is_looped(&self, dpid: Dpid, port: PortNo) -> bool {
+    pub(crate) fn is_looped(&self, dpid: Dpid, port: PortNo) -> bool {
         self.ends.get(&(dpid, port)).is_some_and(Wire::is_looped)
     }
 
     /// Returns by which port of `dpid` the tree leads to each other switch.
-    pub fn ways(&self, dpid: Dpid) -> BTreeMap<Dpid, PortNo> {
+    pub(crate) fn ways(&self, dpid: Dpid) -> BTreeMap<Dpid, PortNo> {
         let mut ways = BTreeMap::new();
         let mut open = VecDeque::from([(dpid, None)]);
         while let Some((at, way)) = open.pop_front() {
@@ -361,7 +361,7 @@ impl Topology {
     }
 
     /// Returns whether frames to known addresses take the shortest paths from this switch, and not the tree.
-    pub fn has_short_paths(&self, dpid: Dpid) -> bool {
+    pub(crate) fn has_short_paths(&self, dpid: Dpid) -> bool {
         !self.fabric.is_bridged(dpid)
     }
 

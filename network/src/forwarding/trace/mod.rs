@@ -63,7 +63,12 @@ const MAX_CHOICES: usize = 8;
 const MAX_RESUBMITS: usize = 64;
 
 /// Traces a packet through these flows and groups, starting at table `first`.
-pub fn trace(flows: &[FlowStats], groups: &[GroupDesc], packet: Packet, first: TableId) -> Trace {
+pub(crate) fn trace(
+    flows: &[FlowStats],
+    groups: &[GroupDesc],
+    packet: Packet,
+    first: TableId,
+) -> Trace {
     trace_through(flows, groups, &[], packet, first)
 }
 

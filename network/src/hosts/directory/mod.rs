@@ -22,7 +22,8 @@ mod name;
 mod record;
 
 pub use name::{HostName, Names, NoHost, NoHostName};
-pub use record::{Claim, HostRecord, MAX_ADDRESSES};
+pub(crate) use record::MAX_ADDRESSES;
+pub use record::{Claim, HostRecord};
 
 use crate::Station;
 use crate::hosts::shards::Shards;
@@ -66,7 +67,7 @@ pub(crate) struct Place {
 }
 
 /// The most hosts kept, including departed ones. Frames to further hosts are flooded.
-pub const MAX_RECORDS: usize = 1 << 18;
+pub(crate) const MAX_RECORDS: usize = 1 << 18;
 /// The most addresses kept of all hosts.
 const MAX_CLAIMS: usize = 1 << 20;
 /// Lifetime of an unrenewed record, in seconds. Owners renew active hosts more often, and report departures.

@@ -41,7 +41,7 @@ pub struct Claim {
 }
 
 /// Addresses that are kept of one host. A router that answers for others (RFC 1027) may have any number.
-pub const MAX_ADDRESSES: usize = 1_024;
+pub(crate) const MAX_ADDRESSES: usize = 1_024;
 
 impl HostRecord {
     /// Returns the record of a host that is seen now, after what was known of it.
@@ -77,7 +77,7 @@ impl HostRecord {
     }
 
     /// Returns whether requests for this address may be passed to this host alone: it is not at the limit of addresses.
-    pub fn answers_for(&self, address: IpAddr) -> bool {
+    pub(crate) fn answers_for(&self, address: IpAddr) -> bool {
         self.is_complete() && self.addresses.binary_search(&address).is_ok()
     }
 

@@ -110,7 +110,7 @@ pub enum NoList {
 /// Rules in one list.
 pub const MAX_RULES: usize = 20_000;
 /// Flows that one list may take at a switch.
-pub const MAX_RULE_FLOWS: usize = 200_000;
+pub(crate) const MAX_RULE_FLOWS: usize = 200_000;
 /// Rules of one list that have a rate. Each takes a meter.
 const MAX_RATES: usize = 500;
 /// Characters of a wrong text that an error repeats.
@@ -135,7 +135,7 @@ impl Rule {
     }
 
     /// Returns whether the nodes log the packets that it denies.
-    pub fn logs(&self) -> bool {
+    pub(crate) fn logs(&self) -> bool {
         self.value_of("log").and_then(parse::boolean).unwrap_or(false)
     }
 
@@ -151,7 +151,7 @@ impl RuleList {
     }
 
     /// Returns whether a rule is stateful.
-    pub fn is_stateful(&self) -> bool {
+    pub(crate) fn is_stateful(&self) -> bool {
         self.rules.iter().any(|rule| rule.verdict == Verdict::AllowStateful)
     }
 
@@ -165,7 +165,7 @@ impl RuleList {
     /// Returns whether `other` denies all that this list does, by having the same rules after further denies.
     ///
     /// Denies for ports that this list begins with do not count: a switch applies those whatever its neighbour has done.
-    pub fn is_covered_by(&self, other: &Self) -> bool {
+    pub(crate) fn is_covered_by(&self, other: &Self) -> bool {
         let is_for_port = |rule: &&Rule| !rule.verdict.allows() && parse::names_ports(&rule.text);
         let ours = &self.rules[self.rules.iter().take_while(is_for_port).count()..];
         let Some(more) = other.rules.strip_suffix(ours) else { return false };
@@ -174,7 +174,7 @@ impl RuleList {
     }
 
     /// Parses every rule.
-    pub fn parse(&self, sets: &Sets) -> Result<ParsedList, NoList> {
+    pub(crate) fn parse(&self, sets: &Sets) -> Result<ParsedList, NoList> {
         self.parse_within(sets, &mut |_| true)
     }
 

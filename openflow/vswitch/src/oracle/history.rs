@@ -138,7 +138,7 @@ impl Recipients {
     }
 
     /// Returns whether `number` is one of these.
-    pub fn contains(self, number: u64) -> bool {
+    pub(crate) fn contains(self, number: u64) -> bool {
         self.with(number) == self
     }
 
@@ -154,7 +154,7 @@ impl Recipients {
 
     /// Returns these and `number`.
     #[must_use]
-    pub fn with(self, number: u64) -> Self {
+    pub(crate) fn with(self, number: u64) -> Self {
         Self(self.0 | Self::from_iter([number]).0)
     }
 

@@ -109,7 +109,7 @@ impl Subject {
 }
 
 /// Freezes a node for `length` at random times. It may be frozen when this is dropped.
-pub async fn bursts(node: Process, length: Duration, mut rng: Seeded) -> Infallible {
+pub(crate) async fn bursts(node: Process, length: Duration, mut rng: Seeded) -> Infallible {
     loop {
         sleep(Duration::from_millis(rng.around(PAUSE_MS))).await;
         node.freeze();

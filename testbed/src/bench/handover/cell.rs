@@ -113,19 +113,19 @@ impl Default for Conditions {
 
 impl Conditions {
     /// Returns the same without any delay of hand-over messages: what is left is processing, and Raft.
-    pub fn at_rest(&self) -> Self {
+    pub(crate) fn at_rest(&self) -> Self {
         let (delays, distribution) = (Delays::default(), Distribution::Constant);
         let (glitch, stall) = (Glitch::default(), Stall::default());
         Self { delays, distribution, glitch, stall, ..self.clone() }
     }
 
     /// Returns whether any message is to arrive later than it would by itself.
-    pub fn is_delayed(&self) -> bool {
+    pub(crate) fn is_delayed(&self) -> bool {
         *self != Self { raft_delay_us: 0, ..self.at_rest() }
     }
 
     /// Returns whether a comparison with the same at rest tells the cost of the messages alone.
-    pub fn is_plain(&self) -> bool {
+    pub(crate) fn is_plain(&self) -> bool {
         let undisturbed = self.glitch.probability == 0.0 && self.stall.probability == 0.0;
         undisturbed && self.candidates == 1
     }
@@ -133,18 +133,18 @@ impl Conditions {
 
 impl Delays {
     /// Returns the same delay everywhere.
-    pub const fn symmetric(us: u64) -> Self {
+    pub(crate) const fn symmetric(us: u64) -> Self {
         Self { source_us: us, target_us: us, switch_us: us }
     }
 
     /// Returns whether nothing is delayed.
-    pub fn is_zero(self) -> bool {
+    pub(crate) fn is_zero(self) -> bool {
         self == Self::default()
     }
 }
 
 /// The grid of the paper, by name: symmetric, slow target, slow source, slow switch, by several factors.
-pub fn grid(is_quick: bool) -> Vec<Delays> {
+pub(crate) fn grid(is_quick: bool) -> Vec<Delays> {
     let (alike, factors): (&[u64], &[u64]) =
         if is_quick { (&[1_000, 2_000], &[4]) } else { (&[500, 1_000, 2_000, 4_000], &[2, 4, 8]) };
     let base = Delays::symmetric(1_000);
@@ -205,7 +205,7 @@ impl FromStr for Stall {
 }
 
 /// Reads a number of milliseconds as microseconds.
-pub fn milliseconds(text: &str) -> Result<u64, String> {
+pub(crate) fn milliseconds(text: &str) -> Result<u64, String> {
     match text.trim().parse::<f64>() {
         Ok(ms) if (0.0..=MAX_DELAY_MS).contains(&ms) => Ok((ms * 1_000.0).round() as u64),
         _ => Err(format!("{text:?} is no delay from 0 to {MAX_DELAY_MS} milliseconds")),

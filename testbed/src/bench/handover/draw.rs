@@ -8,7 +8,7 @@ use worlds::seeded::Seeded;
 
 /// The random choices of one hand-over.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Draw {
+pub(crate) struct Draw {
     /// Nodes that could be the target, all of which are prepared as such.
     pub pool: Vec<Drawn>,
     /// Nodes that the hand-over is told of.
@@ -17,7 +17,7 @@ pub struct Draw {
 
 /// One node of the pool.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Drawn {
+pub(crate) struct Drawn {
     /// Its number.
     pub node: u64,
     /// Whether its delays are longer this time.
@@ -28,7 +28,7 @@ pub struct Drawn {
 
 impl Draw {
     /// Draws for hand-over `number` among nodes that can take the switch.
-    pub fn of(seed: u64, number: u64, conditions: &Conditions, nodes: &[u64]) -> Self {
+    pub(crate) fn of(seed: u64, number: u64, conditions: &Conditions, nodes: &[u64]) -> Self {
         let mut order = nodes.to_vec();
         Seeded::of(seed, &[WHERE, number]).shuffle(&mut order);
         let mut rng = Seeded::of(seed, &[GLITCHES, number]);
@@ -49,7 +49,7 @@ impl Draw {
     }
 
     /// Returns whether a node is slow this time.
-    pub fn is_slow(&self, node: u64) -> bool {
+    pub(crate) fn is_slow(&self, node: u64) -> bool {
         self.pool.iter().any(|drawn| drawn.node == node && (drawn.is_slow || drawn.stalls))
     }
 }

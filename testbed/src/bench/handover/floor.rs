@@ -14,7 +14,7 @@ use serde::Serialize;
 
 /// The lower bound of one hand-over; times in microseconds.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub struct Floor {
+pub(crate) struct Floor {
     /// The switch's round trips.
     pub switch: u64,
     /// One commit.
@@ -34,7 +34,7 @@ pub struct Floors {
 
 impl Floors {
     /// Summarises `floors`, unless there are none.
-    pub fn of(floors: &[Floor]) -> Option<Self> {
+    pub(crate) fn of(floors: &[Floor]) -> Option<Self> {
         let summary = |of: fn(&Floor) -> u64| Summary::of(floors.iter().map(of));
         (!floors.is_empty()).then(|| Self {
             switch_us: summary(|floor| floor.switch),

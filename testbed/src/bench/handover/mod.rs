@@ -29,5 +29,6 @@ pub use baton_lab::preparation;
 pub use cell::{Cell, Choice, Conditions, Delays, Glitch, Stall};
 pub use outcome::{Measured, Outcome};
 pub use run::{Request, run};
-pub use sample::Sample;
-pub use study::{Study, Wanted};
+pub(crate) use sample::Sample;
+pub use study::Study;
+pub(crate) use study::Wanted;

@@ -160,7 +160,12 @@ pub struct Beyond {
 
 impl Measured {
     /// Sums the samples of a cell up.
-    pub fn of(cell: &Cell, samples: &[Sample], failed: u64, failure: Option<String>) -> Self {
+    pub(crate) fn of(
+        cell: &Cell,
+        samples: &[Sample],
+        failed: u64,
+        failure: Option<String>,
+    ) -> Self {
         let summary = |of: fn(&Sample) -> u64| Summary::of(samples.iter().map(of));
         let mean_of = |of: fn(&Sample) -> u64| mean(samples.iter().map(|sample| of(sample) as f64));
         let probes = |slow: bool| {
@@ -217,7 +222,7 @@ impl Measured {
 }
 
 /// Compares every cell with ElastiCon under the same conditions, and with itself at rest.
-pub fn compare(cells: &mut [Measured]) {
+pub(crate) fn compare(cells: &mut [Measured]) {
     let others = cells.to_vec();
     let measured = |study: &str, protocol: &str, conditions: &Conditions| {
         let is = |other: &&Measured| {
@@ -296,7 +301,7 @@ fn cost_of(cell: &Cell) -> Cost {
 }
 
 /// What others are compared with.
-pub const BASELINE: &str = "elasticon";
+pub(crate) const BASELINE: &str = "elasticon";
 
 #[cfg(test)]
 pub(super) mod tests {

@@ -5,7 +5,7 @@ use worlds::seeded::Seeded;
 
 /// Hand-overs that one cluster makes.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Batch {
+pub(crate) struct Batch {
     /// Nodes of the cluster.
     pub nodes: u64,
     /// Hosts that the application learns.
@@ -18,7 +18,7 @@ pub struct Batch {
 
 /// One hand-over to come.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub struct Turn {
+pub(crate) struct Turn {
     /// Index of its cell.
     pub cell: usize,
     /// Its number among those of the cell, from 0.
@@ -26,7 +26,7 @@ pub struct Turn {
 }
 
 /// Returns the batches that measure each cell `migrations` times.
-pub fn batches(cells: &[Cell], migrations: &[u64], seed: u64) -> Vec<Batch> {
+pub(crate) fn batches(cells: &[Cell], migrations: &[u64], seed: u64) -> Vec<Batch> {
     let mut batches: Vec<Batch> = vec![];
     for (index, (cell, &migrations)) in cells.iter().zip(migrations).enumerate() {
         let Conditions { nodes, hosts, tls, .. } = cell.conditions;

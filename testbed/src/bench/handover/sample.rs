@@ -8,7 +8,7 @@ use crate::harness::oracle::Tally;
 
 /// The result of one hand-over; times in microseconds.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Sample {
+pub(crate) struct Sample {
     /// From the operator's request until its outcome came back.
     pub waited: u64,
     /// From the start of the operator's command to its end.
@@ -56,7 +56,7 @@ pub struct Anomalies {
 
 impl Sample {
     /// Reads what `baton migrate` told; what the oracle counted is to come.
-    pub fn of(migrated: &Migrated, draw: &Draw) -> Option<Self> {
+    pub(crate) fn of(migrated: &Migrated, draw: &Draw) -> Option<Self> {
         let phases = migrated.phases?;
         let probes = migrated.candidates.iter();
         let probes =
@@ -81,24 +81,24 @@ impl Sample {
     }
 
     /// Returns what no phase accounts for: `end_migration` on its way from one party to the other.
-    pub fn between(&self) -> u64 {
+    pub(crate) fn between(&self) -> u64 {
         self.total.saturating_sub(self.invite + self.drain + self.take_over)
     }
 
     /// Returns the time without the wait for the commit: what the messages and their handling took.
-    pub fn without_commit(&self) -> u64 {
+    pub(crate) fn without_commit(&self) -> u64 {
         self.total.saturating_sub(self.commit_wait)
     }
 }
 
 impl Anomalies {
     /// Returns whether all went well.
-    pub fn is_none(&self) -> bool {
+    pub(crate) fn is_none(&self) -> bool {
         *self == Self::default()
     }
 
     /// Returns what has gone wrong from one moment to another.
-    pub fn between(before: &Tally, after: &Tally) -> Self {
+    pub(crate) fn between(before: &Tally, after: &Tally) -> Self {
         let lost = |tally: &Tally| tally.lost + tally.waiting;
         Self {
             lost: lost(after).saturating_sub(lost(before)),

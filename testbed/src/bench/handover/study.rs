@@ -28,7 +28,7 @@ pub enum Study {
 
 /// What the options chose, of which a study overrides what it varies.
 #[derive(Clone, Debug)]
-pub struct Wanted {
+pub(crate) struct Wanted {
     /// Protocols, if they were chosen.
     pub protocols: Vec<Protocol>,
     /// Delays, if they were chosen; else 1 ms, or what the study asks for.
@@ -49,7 +49,7 @@ pub struct Wanted {
 
 impl Study {
     /// Returns the studies that this stands for.
-    pub fn each(self) -> Vec<Self> {
+    pub(crate) fn each(self) -> Vec<Self> {
         use Study::{All, Grid, Meta, Nodes, Raft, Rate, State, Variants};
         match self {
             All => vec![Grid, Variants, State, Meta, Rate, Nodes, Raft],
@@ -58,7 +58,7 @@ impl Study {
     }
 
     /// Returns the name in tables and files.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Grid => "grid",
             Self::Variants => "variants",
@@ -73,7 +73,7 @@ impl Study {
     }
 
     /// Returns how many hand-overs each cell takes unless told otherwise.
-    pub fn migrations(self, is_quick: bool) -> u64 {
+    pub(crate) fn migrations(self, is_quick: bool) -> u64 {
         match (self, is_quick) {
             (Self::Meta, true) => 100,
             (Self::Meta, false) => 1_000,
@@ -83,7 +83,7 @@ impl Study {
     }
 
     /// Returns its cells, without those at rest that [`with_rest`] adds.
-    pub fn cells(self, wanted: &Wanted) -> Vec<Cell> {
+    pub(crate) fn cells(self, wanted: &Wanted) -> Vec<Cell> {
         let full_or = |full: &[u64], quick: &[u64]| {
             if wanted.is_quick { quick.to_vec() } else { full.to_vec() }
         };
@@ -134,15 +134,15 @@ impl Study {
 }
 
 /// Returns whether a protocol promises to lose nothing and to double nothing.
-pub fn is_sound(protocol: Protocol) -> bool {
+pub(crate) fn is_sound(protocol: Protocol) -> bool {
     !UNSOUND.contains(&protocol.name())
 }
 
 /// Those that are measured to show what goes wrong.
-pub const UNSOUND: [&str; 2] = ["naive", "elasticon-flow-removed"];
+pub(crate) const UNSOUND: [&str; 2] = ["naive", "elasticon-flow-removed"];
 
 /// Returns every combination of the lists.
-pub fn product(study: &'static str, wanted: &Wanted) -> Vec<Cell> {
+pub(crate) fn product(study: &'static str, wanted: &Wanted) -> Vec<Cell> {
     let base = &wanted.base;
     let nodes = match &wanted.nodes[..] {
         [] => vec![base.nodes.max(base.candidates as u64 + 1)],
@@ -200,7 +200,7 @@ fn known(names: &[&str]) -> Vec<Protocol> {
 }
 
 /// Adds to the cells that can be compared with themselves at rest those at rest.
-pub fn with_rest(mut cells: Vec<Cell>) -> Vec<Cell> {
+pub(crate) fn with_rest(mut cells: Vec<Cell>) -> Vec<Cell> {
     for cell in cells.clone() {
         let rest = Cell { conditions: cell.conditions.at_rest(), ..cell.clone() };
         if cell.conditions.is_plain() && !cells.contains(&rest) {

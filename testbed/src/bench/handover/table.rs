@@ -6,14 +6,14 @@ use crate::harness::output;
 use crate::harness::output::aligned;
 
 /// Renders rows under headings, aligned.
-pub fn text(cells: &[Measured]) -> String {
+pub(crate) fn text(cells: &[Measured]) -> String {
     let mut rows = vec![HEADINGS.map(str::to_owned)];
     rows.extend(cells.iter().map(row));
     aligned(&rows, &[0, 1])
 }
 
 /// Renders one Markdown table for each study, and where and how it was measured.
-pub fn markdown(outcome: &Outcome) -> String {
+pub(crate) fn markdown(outcome: &Outcome) -> String {
     let mut text = String::new();
     let mut studies: Vec<&str> = outcome.cells.iter().map(|cell| cell.study).collect();
     studies.dedup();
@@ -27,7 +27,7 @@ pub fn markdown(outcome: &Outcome) -> String {
 }
 
 /// Returns what the columns mean, and where it was measured.
-pub fn legend(outcome: &Outcome) -> String {
+pub(crate) fn legend(outcome: &Outcome) -> String {
     let at = &outcome.environment;
     let error = &outcome.delay_error_us;
     format!(
@@ -55,7 +55,7 @@ pub fn legend(outcome: &Outcome) -> String {
 }
 
 /// Returns how long operators waited, and how quick it could have been, a line for each cell where that is known.
-pub fn floors(outcome: &Outcome) -> String {
+pub(crate) fn floors(outcome: &Outcome) -> String {
     let line = |cell: &Measured| {
         let (floor, waited) = (cell.floor.as_ref()?, &cell.waited_us);
         let floors = |us: u64| us as f64 / floor.total_us.p50.max(1) as f64;
@@ -81,7 +81,7 @@ pub fn floors(outcome: &Outcome) -> String {
 }
 
 /// Returns what TLS costs, a line for each cell in TLS.
-pub fn price_of_tls(outcome: &Outcome) -> String {
+pub(crate) fn price_of_tls(outcome: &Outcome) -> String {
     let line = |cell: &Measured| {
         let it = cell.in_tls?;
         Some(format!(

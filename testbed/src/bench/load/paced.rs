@@ -17,14 +17,14 @@ use tokio::time::timeout;
 
 /// Running switches. They stop when this is dropped.
 #[derive(Debug)]
-pub struct PacedSwitches {
+pub(crate) struct PacedSwitches {
     shared: Arc<Shared>,
     threads: Vec<JoinHandle<Result<(), Failure>>>,
 }
 
 /// Packet-ins a second that switches raise, each of them.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Pace {
+pub(crate) struct Pace {
     /// Of the one.
     pub flooder: u64,
     /// Of each other.
@@ -32,11 +32,11 @@ pub struct Pace {
 }
 
 /// As many packet-ins as the connection takes.
-pub const FULL: u64 = u64::MAX;
+pub(crate) const FULL: u64 = u64::MAX;
 
 /// What was seen at one pace.
 #[derive(Clone, Copy, Debug)]
-pub struct Measurement {
+pub(crate) struct Measurement {
     /// Time from a packet-in of the others to its answer, in nanoseconds.
     pub latency_ns: Percentiles,
     /// Answers a second to the others, all together.
@@ -64,7 +64,7 @@ const OTHERS: usize = 1;
 
 impl PacedSwitches {
     /// Connects the switches of `plan`, and waits until they are served. The first is the flooder.
-    pub fn start(plan: &Plan) -> Result<Self, Failure> {
+    pub(crate) fn start(plan: &Plan) -> Result<Self, Failure> {
         let shared = Arc::new(Shared {
             progress: Progress::default(),
             pace: Default::default(),
@@ -78,18 +78,18 @@ impl PacedSwitches {
     }
 
     /// Returns whether a connection has ended.
-    pub fn is_broken(&self) -> bool {
+    pub(crate) fn is_broken(&self) -> bool {
         self.shared.progress.broken.load(Ordering::SeqCst) > 0
     }
 
     /// Changes the rates.
-    pub fn go(&self, pace: Pace) {
+    pub(crate) fn go(&self, pace: Pace) {
         self.shared.pace[FLOODER].store(pace.flooder, Ordering::SeqCst);
         self.shared.pace[OTHERS].store(pace.others, Ordering::SeqCst);
     }
 
     /// Looks at what happens for as long as that.
-    pub fn watch(&self, time: Duration) -> Measurement {
+    pub(crate) fn watch(&self, time: Duration) -> Measurement {
         let counts = |of: &[AtomicU64; 2]| [0, 1].map(|whose| of[whose].load(Ordering::SeqCst));
         self.shared.latency().reset();
         let (raised, answered) = (counts(&self.shared.raised), counts(&self.shared.answered));

@@ -16,10 +16,12 @@ mod run;
 mod subject;
 pub mod table;
 
-pub use row::{Row, Sample, rows};
-pub use run::run;
+pub(crate) use row::rows;
+pub use row::{Row, Sample};
+pub(crate) use run::run;
+pub use subject::Subject;
 pub(crate) use subject::baton_with_standbys;
-pub use subject::{Contestant, Subject, baton, baton_in_tls, contestants, os_ken, ovs};
+pub(crate) use subject::{Contestant, baton, baton_in_tls, contestants, os_ken, ovs};
 
 use crate::bench::environment::Environment;
 use crate::bench::load::Mode;
@@ -28,7 +30,7 @@ use std::path::PathBuf;
 
 /// The parameters.
 #[derive(Clone, Debug)]
-pub struct Request {
+pub(crate) struct Request {
     /// The controllers to measure.
     pub contestants: Vec<Contestant>,
     /// What is measured.

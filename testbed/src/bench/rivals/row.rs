@@ -69,7 +69,7 @@ pub struct Figure {
 }
 
 /// Returns a row for each controller under each number of switches, in the order in which they first had a turn.
-pub fn rows(samples: &[Sample]) -> Vec<Row> {
+pub(crate) fn rows(samples: &[Sample]) -> Vec<Row> {
     let mut rows: Vec<Row> = vec![];
     let mut first_round: Vec<&Sample> = samples.iter().collect();
     first_round.sort_by_key(|it| (it.switches, it.round));

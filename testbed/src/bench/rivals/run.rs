@@ -11,7 +11,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 /// Runs all turns. A failed turn is recorded, and the rest go on.
-pub async fn run(request: &Request, tell: impl Fn(String)) -> Result<Outcome, Failure> {
+pub(crate) async fn run(request: &Request, tell: impl Fn(String)) -> Result<Outcome, Failure> {
     let mut outcome = Outcome {
         environment: Environment::here("disk", "emulated"),
         rounds: request.rounds,

@@ -24,7 +24,7 @@ pub struct Subject {
 
 /// A controller in one version.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Contestant {
+pub(crate) struct Contestant {
     /// The controller.
     pub subject: Subject,
     /// What it speaks with the generator.
@@ -32,12 +32,12 @@ pub struct Contestant {
 }
 
 /// Returns Baton.
-pub fn baton() -> Subject {
+pub(crate) fn baton() -> Subject {
     Subject { command: None, ..Subject::both(BATON, "") }
 }
 
 /// Returns Baton with its switches and nodes in TLS.
-pub fn baton_in_tls() -> Subject {
+pub(crate) fn baton_in_tls() -> Subject {
     Subject { name: "baton-tls".to_owned(), tls: true, ..baton() }
 }
 
@@ -47,14 +47,14 @@ pub(crate) fn baton_with_standbys() -> Subject {
 }
 
 /// Returns Open vSwitch's test controller, which refuses a 17th switch.
-pub fn ovs() -> Subject {
+pub(crate) fn ovs() -> Subject {
     let command = "ovs-testcontroller -vconsole:err --unixctl=none -O OpenFlow10,OpenFlow13 \
                    ptcp:{port}:127.0.0.1";
     Subject { most_switches: Some(16), ..Subject::both("ovs-testcontroller", command) }
 }
 
 /// Returns a learning switch on os-ken, where `setup.sh` has put it.
-pub fn os_ken() -> Subject {
+pub(crate) fn os_ken() -> Subject {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let python = here.with_file_name("target").join("rivals/os-ken/bin/python");
     let switch = here.join("rivals/os_ken_switch.py");
@@ -76,7 +76,7 @@ impl Subject {
     }
 
     /// Returns the program that its command names, if there is no such file to run.
-    pub fn missing(&self) -> Option<&str> {
+    pub(crate) fn missing(&self) -> Option<&str> {
         let program = self.command.as_ref()?.split_whitespace().next()?;
         let path = std::env::var_os("PATH").unwrap_or_default();
         let found = std::env::split_paths(&path).any(|place| place.join(program).is_file());
@@ -110,7 +110,7 @@ impl FromStr for Subject {
 
 /// Chooses each controller's version: `wanted`, else the highest common one, else its own highest. Leaves out controllers that
 /// lack `wanted`.
-pub fn contestants(subjects: Vec<Subject>, wanted: Option<Version>) -> Vec<Contestant> {
+pub(crate) fn contestants(subjects: Vec<Subject>, wanted: Option<Version>) -> Vec<Contestant> {
     let common = |version: &&Version| subjects.iter().all(|it| it.versions.contains(version));
     let all: BTreeSet<Version> = subjects.iter().flat_map(|it| it.versions.clone()).collect();
     let common = wanted.or(all.iter().rev().find(common).copied());

@@ -6,12 +6,12 @@ use crate::harness::output;
 use crate::harness::output::aligned;
 
 /// Renders rows under headings, aligned.
-pub fn text(outcome: &Outcome) -> String {
+pub(crate) fn text(outcome: &Outcome) -> String {
     aligned(&grid(outcome), &[1]) + "\n\n" + &legend(outcome)
 }
 
 /// Renders the same as Markdown.
-pub fn markdown(outcome: &Outcome) -> String {
+pub(crate) fn markdown(outcome: &Outcome) -> String {
     output::markdown(&grid(outcome), "---:") + "\n" + &legend(outcome) + "\n"
 }
 

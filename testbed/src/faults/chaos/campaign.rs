@@ -88,7 +88,7 @@ pub async fn run(plan: &Plan, say: impl Fn(String)) -> Result<Outcome, Failure> 
 }
 
 /// Runs a plan while round trips and syncs alternate between random values of `conditions` and the shortest ones.
-pub async fn run_under(
+pub(crate) async fn run_under(
     plan: &Plan,
     conditions: Conditions,
     say: impl Fn(String),

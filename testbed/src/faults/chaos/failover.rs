@@ -11,7 +11,7 @@ use vswitch::oracle::Harm;
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// Nodes of the cluster.
     pub nodes: u64,
     /// Owners to kill.
@@ -48,13 +48,13 @@ pub struct Outcome {
 
 impl Outcome {
     /// Returns whether all checks passed.
-    pub fn is_good(&self) -> bool {
+    pub(crate) fn is_good(&self) -> bool {
         self.verdict.wrong.is_empty()
     }
 }
 
 /// Runs a plan; ends at the first violation. `say` reports every failover.
-pub async fn run(plan: &Plan, say: impl Fn(String)) -> Result<Outcome, Failure> {
+pub(crate) async fn run(plan: &Plan, say: impl Fn(String)) -> Result<Outcome, Failure> {
     let (nodes, rate, baton) = (plan.nodes, plan.rate, plan.baton.clone());
     let base = workload::Options::default();
     let options = workload::Options { nodes, switches: 1, rate, clients: (1, 0), baton, ..base };

@@ -11,7 +11,7 @@ use std::time::Instant;
 
 /// One entry; times are in microseconds since the start of the run.
 #[derive(Clone, Debug, Serialize)]
-pub struct Entry {
+pub(crate) struct Entry {
     /// When it was known.
     pub at_us: u64,
     /// The details.
@@ -22,7 +22,7 @@ pub struct Entry {
 /// An operation, a fault or a finding.
 #[derive(Clone, Debug, Serialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
-pub enum Event {
+pub(crate) enum Event {
     /// A linearizable read of all owners.
     Read(Read),
     /// A client could not read.
@@ -59,7 +59,7 @@ pub enum Event {
 
 /// A read, and what it returned.
 #[derive(Clone, Debug, Serialize)]
-pub struct Read {
+pub(crate) struct Read {
     /// Node that answered.
     pub node: u64,
     /// When it was called.
@@ -72,7 +72,7 @@ pub struct Read {
 
 /// The owner of a switch.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
-pub struct Owned {
+pub(crate) struct Owned {
     /// The switch.
     pub dpid: Dpid,
     /// Its owner.
@@ -89,7 +89,7 @@ impl From<&SwitchState> for Owned {
 
 /// A client's request for a migration, and the reply.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
-pub struct Migrate {
+pub(crate) struct Migrate {
     /// Its reason, which no other migration has: so it is told in the audit trail.
     pub reason: String,
     /// The switch.
@@ -106,7 +106,7 @@ pub struct Migrate {
 
 impl Migrate {
     /// Returns whether the client was told that ownership has changed.
-    pub fn is_acknowledged(&self) -> bool {
+    pub(crate) fn is_acknowledged(&self) -> bool {
         matches!(self.outcome, Outcome::Committed { .. })
     }
 }
@@ -114,7 +114,7 @@ impl Migrate {
 /// The outcome of a migration, as its client knows it.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 #[serde(tag = "outcome", rename_all = "kebab-case")]
-pub enum Outcome {
+pub(crate) enum Outcome {
     /// It is done, or committed, which is as good: ownership has changed.
     Committed {
         /// Its number.
@@ -147,7 +147,7 @@ pub enum Outcome {
 
 /// The history of a run; cheap to clone.
 #[derive(Clone, Debug)]
-pub struct History {
+pub(crate) struct History {
     started: Instant,
     path: PathBuf,
     inner: Arc<Mutex<Inner>>,
@@ -161,24 +161,24 @@ struct Inner {
 
 impl History {
     /// Starts a history that is written to `path`.
-    pub fn create(path: &Path) -> std::io::Result<Self> {
+    pub(crate) fn create(path: &Path) -> std::io::Result<Self> {
         let inner = Inner { file: File::create(path)?, entries: vec![] };
         let inner = Arc::new(Mutex::new(inner));
         Ok(Self { started: Instant::now(), path: path.to_owned(), inner })
     }
 
     /// Returns where it is written.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
     /// Returns the time, in microseconds since the start.
-    pub fn now_us(&self) -> u64 {
+    pub(crate) fn now_us(&self) -> u64 {
         u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
     /// Records something.
-    pub fn note(&self, event: Event) {
+    pub(crate) fn note(&self, event: Event) {
         let entry = Entry { at_us: self.now_us(), event };
         let mut inner = self.lock();
         // What is in memory is judged anyway if the disk is full.
@@ -189,7 +189,7 @@ impl History {
     }
 
     /// Returns all of it so far.
-    pub fn entries(&self) -> Vec<Entry> {
+    pub(crate) fn entries(&self) -> Vec<Entry> {
         self.lock().entries.clone()
     }
 

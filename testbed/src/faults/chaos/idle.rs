@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// Nodes of the cluster.
     pub nodes: u64,
     /// How long it lasts.
@@ -56,7 +56,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// Returns whether all checks passed.
-    pub fn is_good(&self) -> bool {
+    pub(crate) fn is_good(&self) -> bool {
         self.verdict.wrong.is_empty()
     }
 }
@@ -86,7 +86,7 @@ impl Drop for Spinning {
 }
 
 /// Runs a plan. `say` reports every look at it.
-pub async fn run(plan: &Plan, say: impl Fn(String)) -> Result<Outcome, Failure> {
+pub(crate) async fn run(plan: &Plan, say: impl Fn(String)) -> Result<Outcome, Failure> {
     let &Plan { nodes, seed, .. } = plan;
     let baton = plan.baton.clone();
     let options = workload::Options { nodes, seed, baton, ..workload::Options::default() };

@@ -58,7 +58,7 @@ pub enum Kind {
 
 impl Kind {
     /// Every kind.
-    pub const ALL: [Self; 23] = [
+    pub(crate) const ALL: [Self; 23] = [
         Self::Kill,
         Self::KillLeader,
         Self::KillAll,
@@ -85,7 +85,7 @@ impl Kind {
     ];
 
     /// Returns how long it lasts, in milliseconds: from, and up to.
-    pub fn lasts_ms(self) -> (u64, u64) {
+    pub(crate) fn lasts_ms(self) -> (u64, u64) {
         match self {
             Self::Kill | Self::KillLeader | Self::Restart => (200, 3_000),
             Self::KillAll => (100, 1_500),
@@ -105,7 +105,7 @@ impl Kind {
     }
 
     /// Returns its name on the command line.
-    pub fn name(self) -> String {
+    pub(crate) fn name(self) -> String {
         output::name(&self)
     }
 }

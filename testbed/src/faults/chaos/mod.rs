@@ -28,11 +28,12 @@ mod schedule;
 mod sites;
 mod workload;
 
-pub use campaign::{Outcome, Plan, run, run_under};
+pub(crate) use campaign::run_under;
+pub use campaign::{Outcome, Plan, run};
 pub use churn::Changes;
 pub use kind::Kind;
 pub use lease_watch::TimingChanges;
-pub use network::{Delivery, NetworkFault, delivery};
-pub use operator::Operator;
-pub use schedule::{PlannedFault, Schedule};
+pub(crate) use network::{Delivery, NetworkFault, delivery};
+pub(crate) use operator::Operator;
+pub(crate) use schedule::{PlannedFault, Schedule};
 pub use sites::{Conditions, Sites, Span};

@@ -5,7 +5,7 @@ use std::fmt;
 
 /// One thing that is wrong with the network between nodes.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum NetworkFault {
+pub(crate) enum NetworkFault {
     /// Nothing passes between these and all others.
     Halves(BTreeSet<u64>),
     /// The same, but the bridge node reaches both sides.
@@ -26,7 +26,7 @@ pub enum NetworkFault {
 
 /// What becomes of what one node sends to another; the worst comes last.
 #[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Delivery {
+pub(crate) enum Delivery {
     /// It arrives.
     #[default]
     Arrives,
@@ -38,7 +38,7 @@ pub enum Delivery {
 
 impl NetworkFault {
     /// Returns what becomes of what `from` sends to `to`.
-    pub fn delivery(&self, from: u64, to: u64) -> Delivery {
+    pub(crate) fn delivery(&self, from: u64, to: u64) -> Delivery {
         let vanishes = match self {
             Self::Halves(side) => side.contains(&from) != side.contains(&to),
             Self::Bridge(bridge, side) => {
@@ -55,7 +55,7 @@ impl NetworkFault {
     }
 
     /// Returns the nodes, of this many, that it may cut off from a leader with a majority.
-    pub fn strikes(&self, nodes: u64) -> Vec<u64> {
+    pub(crate) fn strikes(&self, nodes: u64) -> Vec<u64> {
         match self {
             Self::Halves(side) => side.iter().copied().collect(),
             Self::OneWay(from, to) => vec![*from, *to],
@@ -74,7 +74,7 @@ impl NetworkFault {
 }
 
 /// Returns the worst delivery from `from` to `to` under all of these faults.
-pub fn delivery<'a>(
+pub(crate) fn delivery<'a>(
     network: impl IntoIterator<Item = &'a NetworkFault>,
     from: u64,
     to: u64,

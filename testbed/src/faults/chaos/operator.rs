@@ -19,13 +19,13 @@ use tonic::{Code, Status, Streaming};
 
 /// Connections to every node, made when they are used, and made again; cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Operator {
+pub(crate) struct Operator {
     nodes: BTreeMap<u64, AdminClient<Channel>>,
 }
 
 impl Operator {
     /// Returns an operator of `cluster`.
-    pub fn of(cluster: &Cluster) -> Result<Self, Failure> {
+    pub(crate) fn of(cluster: &Cluster) -> Result<Self, Failure> {
         let client = |node| {
             let address = cluster.admin_address(node);
             let endpoint = Endpoint::from_shared(format!("http://{address}")).context(address)?;
@@ -37,13 +37,13 @@ impl Operator {
     }
 
     /// Returns the status that `node` reports.
-    pub async fn status(&self, node: u64) -> Result<StatusReply, Status> {
+    pub(crate) async fn status(&self, node: u64) -> Result<StatusReply, Status> {
         let mut client = self.client(node)?;
         within(ANSWER, client.status(StatusRequest::default())).await
     }
 
     /// Returns every switch, as `node` reports it.
-    pub async fn switches(
+    pub(crate) async fn switches(
         &self,
         node: u64,
         linearizable: bool,
@@ -54,13 +54,17 @@ impl Operator {
     }
 
     /// Returns every migration that `node` has stored, and the entry of the log that it had applied.
-    pub async fn migrations(&self, node: u64) -> Result<ListMigrationsReply, Status> {
+    pub(crate) async fn migrations(&self, node: u64) -> Result<ListMigrationsReply, Status> {
         let mut client = self.client(node)?;
         within(READ, client.list_migrations(ListMigrationsRequest::default())).await
     }
 
     /// Returns the changes of ownership that `node` has stored, and the entry of the log that it had applied.
-    pub async fn history(&self, node: u64, dpid: Dpid) -> Result<(u64, Vec<Change>), Status> {
+    pub(crate) async fn history(
+        &self,
+        node: u64,
+        dpid: Dpid,
+    ) -> Result<(u64, Vec<Change>), Status> {
         let mut client = self.client(node)?;
         let request = HistoryRequest { dpid: dpid.to_string(), linearizable: false };
         let reply = within(READ, client.history(request)).await?;
@@ -77,7 +81,7 @@ impl Operator {
     }
 
     /// Returns the node that reports itself as leader.
-    pub async fn leader(&self) -> Option<u64> {
+    pub(crate) async fn leader(&self) -> Option<u64> {
         let mut found = None;
         for &node in self.nodes.keys() {
             let Ok(Ok(status)) = timeout(PEEK, self.status(node)).await else { continue };
@@ -90,7 +94,7 @@ impl Operator {
     }
 
     /// Asks `node` for a migration, and follows it to its end, or for as long as is waited.
-    pub async fn migrate(&self, node: u64, request: MigrateRequest) -> Outcome {
+    pub(crate) async fn migrate(&self, node: u64, request: MigrateRequest) -> Outcome {
         let limit = Duration::from_millis(request.deadline_ms) + SETTLE;
         let deadline = Instant::now() + limit;
         let Ok(mut client) = self.client(node) else {

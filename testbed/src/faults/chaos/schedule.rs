@@ -6,7 +6,7 @@ use worlds::seeded::Seeded;
 
 /// One fault as it is drawn.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
-pub struct PlannedFault {
+pub(crate) struct PlannedFault {
     /// The details.
     pub kind: Kind,
     /// When it begins, in milliseconds of the batch.
@@ -19,7 +19,7 @@ pub struct PlannedFault {
 
 /// Kinds of faults, of which every one comes before any comes again.
 #[derive(Clone, Debug)]
-pub struct Schedule {
+pub(crate) struct Schedule {
     kinds: Vec<Kind>,
     left: Vec<Kind>,
     rng: Seeded,
@@ -27,12 +27,12 @@ pub struct Schedule {
 
 impl Schedule {
     /// Returns a schedule of `kinds`, shuffled by a seed.
-    pub fn new(kinds: &[Kind], seed: u64) -> Self {
+    pub(crate) fn new(kinds: &[Kind], seed: u64) -> Self {
         Self { kinds: kinds.to_vec(), left: vec![], rng: Seeded::of(seed, &[CHAOS]) }
     }
 
     /// Draws the faults of one batch, by the time at which they begin: at least one and at most `most`.
-    pub fn batch(&mut self, most: usize) -> Vec<PlannedFault> {
+    pub(crate) fn batch(&mut self, most: usize) -> Vec<PlannedFault> {
         let number = 1 + self.rng.below(most.max(1));
         let mut faults: Vec<PlannedFault> = (0..number).filter_map(|nth| self.draw(nth)).collect();
         faults.sort_by_key(|fault| fault.begins_ms);

@@ -9,7 +9,7 @@ mod table;
 mod trial;
 
 pub use plan::{Case, Fault, Phase, Victim};
-pub use table::Table;
+pub(crate) use table::Table;
 pub use trial::{Ended, Trial};
 
 use crate::faults::record::Stalls;
@@ -54,7 +54,7 @@ impl Campaign {
     }
 
     /// Returns how many cases have started over after a stall of the machine.
-    pub fn started_over(&self) -> u64 {
+    pub(crate) fn started_over(&self) -> u64 {
         self.started_over
     }
 

@@ -87,13 +87,13 @@ pub enum Fault {
 
 impl Fault {
     /// Returns whether it affects one node.
-    pub fn has_victim(self) -> bool {
+    pub(crate) fn has_victim(self) -> bool {
         matches!(self, Self::Kill | Self::Stop | Self::Blink | Self::Coma)
             || matches!(self, Self::Channel | Self::Isolate)
     }
 
     /// Returns whether its victim is away for longer than a lease.
-    pub fn silences(self) -> bool {
+    pub(crate) fn silences(self) -> bool {
         self.has_victim() && self != Self::Blink
     }
 }

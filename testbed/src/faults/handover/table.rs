@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 /// A table in Markdown.
 #[derive(Debug, Default)]
-pub struct Table {
+pub(crate) struct Table {
     lines: Vec<Vec<Trial>>,
 }
 
 impl Table {
     /// Returns the table of `trials`, in the order in which their cases came first.
-    pub fn of<'a>(trials: impl IntoIterator<Item = &'a Trial>) -> Self {
+    pub(crate) fn of<'a>(trials: impl IntoIterator<Item = &'a Trial>) -> Self {
         let mut table = Self::default();
         for trial in trials {
             match table.lines.iter_mut().find(|line| case(&line[0]) == case(trial)) {
@@ -23,7 +23,7 @@ impl Table {
     }
 
     /// Returns it as Markdown.
-    pub fn markdown(&self) -> String {
+    pub(crate) fn markdown(&self) -> String {
         self.lines.iter().fold(HEADINGS.to_owned(), |text, trials| text + &line(trials))
     }
 }

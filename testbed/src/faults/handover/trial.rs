@@ -71,7 +71,7 @@ pub enum Ended {
 
 impl Ended {
     /// Returns its name in tables.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Done => "done",
             Self::DoneByAnother => "done by another",

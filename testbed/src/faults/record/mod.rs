@@ -74,7 +74,7 @@ impl Record {
 }
 
 /// Permits the losses of release 0.5 while a new session probes the ports. No campaign uses it.
-pub fn with_probing(mut case: Case, history: &History) -> Case {
+pub(crate) fn with_probing(mut case: Case, history: &History) -> Case {
     let injected = case.clone();
     for Fault { harm, span } in &mut case.faults {
         if matches!(harm, Harm::Forgets(_)) && injected.exceeds_cover(*span) {

@@ -12,7 +12,7 @@ use worlds::seeded::Seeded;
 
 /// One damage to one file.
 #[derive(Clone, Debug, Serialize)]
-pub struct Case {
+pub(crate) struct Case {
     /// File in the data directory.
     pub file: PathBuf,
     /// What happens to it.
@@ -22,7 +22,7 @@ pub struct Case {
 /// What happens to a file.
 #[derive(Clone, Copy, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Kind {
+pub(crate) enum Kind {
     /// A bit is another.
     Flip {
         /// Which one.
@@ -38,7 +38,7 @@ pub enum Kind {
 /// What a start made of it.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ending {
+pub(crate) enum Ending {
     /// It was refused.
     Refused {
         /// The error message.
@@ -65,7 +65,7 @@ impl Ending {
 impl Case {
     /// Draws `flips` flips and `cuts` truncations, spread over all files of the directory; half of them hit the
     /// log, which is the largest.
-    pub fn draw(
+    pub(crate) fn draw(
         original: &Original,
         flips: u64,
         cuts: u64,

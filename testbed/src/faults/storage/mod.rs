@@ -8,7 +8,7 @@
 mod case;
 pub mod power;
 
-pub use case::{Case, Ending, Kind};
+pub(crate) use case::{Case, Ending, Kind};
 
 use crate::harness::{Context, Failure};
 use consensus::{Audit, Config, Consensus, ProposeError, Timing};
@@ -21,14 +21,14 @@ use tempfile::TempDir;
 
 /// An undamaged data directory, and its audit.
 #[derive(Debug)]
-pub struct Original {
+pub(crate) struct Original {
     dir: TempDir,
     audit: Audit,
 }
 
 impl Original {
     /// Makes a log of some hundred entries, most of them in a snapshot.
-    pub async fn make() -> Result<Self, Failure> {
+    pub(crate) async fn make() -> Result<Self, Failure> {
         let dir = tempfile::tempdir().context("make a directory")?;
         for run in 0..STARTS {
             let node = start(dir.path()).await?;
@@ -42,12 +42,12 @@ impl Original {
     }
 
     /// Returns what the directory says.
-    pub fn audit(&self) -> &Audit {
+    pub(crate) fn audit(&self) -> &Audit {
         &self.audit
     }
 
     /// Damages a copy, and returns what a start would make of it.
-    pub fn try_case(&self, case: &Case) -> Result<Ending, Failure> {
+    pub(crate) fn try_case(&self, case: &Case) -> Result<Ending, Failure> {
         let copy = tempfile::tempdir().context("make a directory")?;
         copy_dir(self.dir.path(), copy.path()).context("copy")?;
         case.apply(copy.path()).map_err(|e| Failure::new(case, e))?;
@@ -59,7 +59,7 @@ impl Original {
     }
 
     /// Returns where the directory is.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         self.dir.path()
     }
 }

@@ -24,13 +24,13 @@ use tempfile::TempDir;
 
 /// An ext4 in a file, mounted while it lives.
 #[derive(Debug)]
-pub struct Disk {
+pub(crate) struct Disk {
     dir: TempDir,
 }
 
 impl Disk {
     /// Makes and mounts it.
-    pub fn make() -> Result<Self, Failure> {
+    pub(crate) fn make() -> Result<Self, Failure> {
         let dir = tempfile::tempdir().context("make a directory")?;
         let disk = Self { dir };
         let image = fs::File::create(disk.image()).and_then(|file| file.set_len(IMAGE_BYTES));
@@ -42,7 +42,7 @@ impl Disk {
     }
 
     /// Returns where a node may keep its data.
-    pub fn data(&self) -> PathBuf {
+    pub(crate) fn data(&self) -> PathBuf {
         self.mounted().join("data")
     }
 
@@ -85,13 +85,13 @@ impl Drop for Disk {
 
 /// The result of one cut.
 #[derive(Debug)]
-pub struct Round {
+pub(crate) struct Round {
     /// Numbers that were acknowledged before the cut.
     pub acknowledged: BTreeSet<u64>,
 }
 
 /// Writes numbers from `first` on until `enough` are acknowledged, and takes the power away.
-pub fn round(disk: &Disk, first: u64, enough: usize) -> Result<Round, Failure> {
+pub(crate) fn round(disk: &Disk, first: u64, enough: usize) -> Result<Round, Failure> {
     let mut child = spawn(&disk.data(), first)?;
     let writer = Process::new(child.id()).ok_or("no process id").context("the writer")?;
     let output = child.stdout.take().ok_or_else(|| Failure("no output".to_owned()))?;
@@ -113,7 +113,7 @@ pub fn round(disk: &Disk, first: u64, enough: usize) -> Result<Round, Failure> {
 }
 
 /// Starts a node on what is left, and returns which of `acknowledged` are not there, and how long the start took.
-pub async fn missing(
+pub(crate) async fn missing(
     disk: &Disk,
     acknowledged: &BTreeSet<u64>,
 ) -> Result<(Vec<u64>, Duration), Failure> {
@@ -128,7 +128,7 @@ pub async fn missing(
 }
 
 /// The child: proposes without pause, eight at a time, and prints what is acknowledged.
-pub async fn write(dir: &Path, first: u64) -> Result<(), Failure> {
+pub(crate) async fn write(dir: &Path, first: u64) -> Result<(), Failure> {
     let node = start(dir).await?;
     let lanes = (0..LANES).map(|lane| {
         let node = node.clone();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// Runs without faults, and checks that no node is declared dead.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// Nodes of the cluster.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     pub nodes: u64,
@@ -29,7 +29,7 @@ pub struct Options {
 }
 
 /// Runs it.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     let &Options { nodes, minutes, busy: is_busy, seed, output, .. } = options;
     let lasts = Duration::from_secs(60 * minutes);
     let plan = Plan { nodes, lasts, is_busy, seed, baton: options.baton.clone() };

@@ -10,7 +10,7 @@ use std::time::Duration;
 /// Starts `baton` processes on free loopback ports; only `disk-full` needs root, and is left out without it. Ends at the first violation, and then keeps the
 /// directory with logs and history, and prints the command that replays the run.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// Nodes of the cluster.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     pub nodes: u64,
@@ -50,7 +50,7 @@ pub struct Options {
 }
 
 /// Runs the campaign.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     let form = options.output;
     let conditions = Conditions { round_trip_ms: options.round_trip_ms, sync_ms: options.sync_ms };
     let outcome = chaos::run_under(&options.plan(), conditions, |line| form.say(line)).await?;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 /// Kills the owner of a switch again and again, and measures the time to the first answer by another.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// Nodes of the cluster.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     pub nodes: u64,
@@ -25,7 +25,7 @@ pub struct Options {
 }
 
 /// Runs it.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     let &Options { nodes, times, rate, output, .. } = options;
     let plan = Plan { nodes, times, rate, baton: options.baton.clone() };
     let outcome = failover::run(&plan, |line| output.say(line)).await?;

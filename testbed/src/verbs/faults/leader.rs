@@ -8,7 +8,7 @@ use std::path::PathBuf;
 ///
 /// Afterwards every acknowledged operation must be there, and all replicas alike.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// Nodes of the cluster.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=5))]
     pub nodes: u64,
@@ -27,7 +27,7 @@ pub struct Options {
 }
 
 /// Runs it.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     let &Options { nodes, kills, seed, output, .. } = options;
     let plan = Plan { nodes, kills, seed, baton: options.baton.clone() };
     let outcome = leader::run(&plan, |line| output.say(line)).await?;

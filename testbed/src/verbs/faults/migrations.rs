@@ -11,7 +11,7 @@ use std::path::PathBuf;
 ///
 /// Starts clusters of four real `baton` processes on free loopback ports. Needs no root.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// Protocols, separated by commas.
     #[arg(long, value_delimiter = ',', default_value = "erc,elasticon,direct")]
     pub protocols: Vec<Protocol>,
@@ -83,13 +83,13 @@ pub struct Outcome {
 
 impl Outcome {
     /// Returns whether all checks passed.
-    pub fn is_good(&self) -> bool {
+    pub(crate) fn is_good(&self) -> bool {
         self.wrong == 0 && self.lost == 0 && self.not_carried_out.is_empty()
     }
 }
 
 /// Runs the campaign.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     let form = options.output;
     let mut cases = Case::all(&options.protocols, &options.victims, &options.signals);
     if !options.phases.is_empty() {

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 ///
 /// No acknowledged change may be lost, no denied frame may pass, and no two clusters may keep writing to one switch.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// Steps to take.
     #[arg(long, default_value_t = 500)]
     pub steps: usize,
@@ -27,7 +27,7 @@ pub struct Options {
 }
 
 /// Runs it.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     let Options { steps, seed, kinds, baton, output } = options.clone();
     let outcome =
         operators::run(&Plan { steps, seed, kinds, baton }, |line| output.say(line)).await?;

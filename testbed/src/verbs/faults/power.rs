@@ -11,7 +11,7 @@ use worlds::seeded::Seeded;
 ///
 /// Needs root and a free loop device.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// Power cuts.
     #[arg(long, default_value_t = 10)]
     pub rounds: u64,
@@ -48,13 +48,13 @@ pub struct Outcome {
 
 impl Outcome {
     /// Returns whether nothing was lost.
-    pub fn is_good(&self) -> bool {
+    pub(crate) fn is_good(&self) -> bool {
         self.bad.is_empty()
     }
 }
 
 /// Runs the campaign, or its other end.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     if let Some(dir) = &options.writer {
         power::write(dir, options.first).await?;
         return Ok(Outcome::default());

@@ -10,7 +10,7 @@ use std::time::Instant;
 ///
 /// Needs no root and starts no process.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     /// Bits to flip, each in a copy of its own.
     #[arg(long, default_value_t = 100)]
     pub flips: u64,
@@ -50,7 +50,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// Returns whether nothing was taken for what it is not, and every refusal helps.
-    pub fn is_good(&self) -> bool {
+    pub(crate) fn is_good(&self) -> bool {
         self.silent.is_empty() && self.unhelpful.is_empty() && self.refused > 0
     }
 
@@ -87,7 +87,7 @@ fn name_of(case: &Case) -> String {
 }
 
 /// Runs the campaign.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     let original = Original::make().await?;
     let cases = Case::draw(&original, options.flips, options.truncations, options.seed)?;
     options.output.say(format!("whole: {:?}", original.audit()));

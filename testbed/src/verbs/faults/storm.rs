@@ -14,7 +14,7 @@ Examples:
   testbed faults storm --tls
   testbed faults storm --half-open 10000 --connects-per-second 10000 --seconds 60 -o json
   testbed faults storm --tls --from 127.0.0.66")]
-pub struct Options {
+pub(crate) struct Options {
     /// Connections that send half a hello; a closed one is reopened a second later
     #[arg(long, default_value_t = 2_000)]
     pub half_open: usize,
@@ -45,7 +45,7 @@ pub struct Options {
 }
 
 /// Runs it.
-pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+pub(crate) async fn run(options: &Options) -> Result<Outcome, Failure> {
     let plan = Plan {
         half_open: options.half_open,
         connects_per_second: options.connects_per_second,

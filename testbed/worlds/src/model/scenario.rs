@@ -215,7 +215,7 @@ impl Scenario {
     }
 
     /// Returns what the parties do.
-    pub fn table(&self) -> &'static Table {
+    pub(crate) fn table(&self) -> &'static Table {
         self.draft.unwrap_or(self.protocol.table())
     }
 }

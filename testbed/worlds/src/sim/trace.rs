@@ -13,12 +13,12 @@ pub struct Trace {
 
 impl Trace {
     /// Returns an empty time line, which keeps its text only if that is wanted.
-    pub fn new(keeps_lines: bool) -> Self {
+    pub(crate) fn new(keeps_lines: bool) -> Self {
         Self { keeps_lines, lines: Vec::new(), hash: 0xcbf2_9ce4_8422_2325 }
     }
 
     /// Adds numbers that tell what happened.
-    pub fn mix(&mut self, numbers: &[u64]) {
+    pub(crate) fn mix(&mut self, numbers: &[u64]) {
         // FNV-1a, a word at a time.
         for number in numbers {
             self.hash = (self.hash ^ number).wrapping_mul(0x0000_0100_0000_01b3).rotate_left(23);
@@ -26,7 +26,7 @@ impl Trace {
     }
 
     /// Adds a line; its words are put together only if lines are kept.
-    pub fn say<D: Display>(&mut self, at: Micros, line: impl FnOnce() -> D) {
+    pub(crate) fn say<D: Display>(&mut self, at: Micros, line: impl FnOnce() -> D) {
         if self.keeps_lines {
             self.lines.push(format!("{:>12.3} ms  {}", at as f64 / 1_000.0, line()));
         }
@@ -38,7 +38,7 @@ impl Trace {
     }
 
     /// Returns the number that stands for all that happened.
-    pub fn hash(&self) -> u64 {
+    pub(crate) fn hash(&self) -> u64 {
         self.hash
     }
 }

@@ -295,7 +295,7 @@ impl Cluster {
     }
 
     /// Starts a proxy in front of each node's OpenFlow port. Returns the proxies and their addresses.
-    pub async fn proxy_controllers(&self) -> Result<(Vec<Proxy>, Vec<SocketAddr>), Failure> {
+    pub(crate) async fn proxy_controllers(&self) -> Result<(Vec<Proxy>, Vec<SocketAddr>), Failure> {
         let proxies = try_join_all(self.controllers().into_iter().map(Proxy::start)).await;
         let proxies = proxies.context("start a proxy")?;
         let addresses = proxies.iter().map(Proxy::address).collect();
@@ -530,7 +530,7 @@ impl Cluster {
     }
 
     /// Returns where `node` listens for HTTP.
-    pub fn http_address(&self, node: u64) -> SocketAddr {
+    pub(crate) fn http_address(&self, node: u64) -> SocketAddr {
         self.nodes[&node].listen.http
     }
 }

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 /// The queue of one node; cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Capacity {
+pub(crate) struct Capacity {
     per_packet: Duration,
     busy_until: Arc<Mutex<Option<Instant>>>,
 }
@@ -24,7 +24,7 @@ const PACKET_IN: u8 = 10;
 
 impl Capacity {
     /// Returns the queue of a node that takes this many packet-ins a second.
-    pub fn new(per_second: u32) -> Self {
+    pub(crate) fn new(per_second: u32) -> Self {
         Self { per_packet: Duration::from_secs(1) / per_second.max(1), busy_until: Arc::default() }
     }
 

@@ -22,10 +22,10 @@ mod route;
 mod tests;
 mod timer;
 
-pub use capacity::Capacity;
+pub(crate) use capacity::Capacity;
 pub use distribution::Distribution;
 pub use receiver::{Delay, Receiver};
-pub use route::{Ends, Route, Routes, Special, Way};
+pub(crate) use route::{Ends, Route, Routes, Special, Way};
 
 use pump::{Pump, passes};
 use route::Line;
@@ -70,13 +70,13 @@ pub enum Mode {
 
 /// Number of a connection through a proxy, counted from 0.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub struct ConnectionId(pub u64);
+pub(crate) struct ConnectionId(pub u64);
 
 /// The class of a connection, as a [`Classify`] defines it.
-pub type Class = u64;
+pub(crate) type Class = u64;
 
 /// Returns the class of a connection by the addresses of its dialler and of the proxy.
-pub type Classify = Arc<dyn Fn(SocketAddr, SocketAddr) -> Class + Send + Sync>;
+pub(crate) type Classify = Arc<dyn Fn(SocketAddr, SocketAddr) -> Class + Send + Sync>;
 
 /// The treatment of bytes, each way.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -138,17 +138,20 @@ struct Live {
 
 impl Proxy {
     /// Listens on a loopback port that the kernel chooses, and forwards to `target`; there is one class, 0.
-    pub async fn start(target: SocketAddr) -> io::Result<Self> {
+    pub(crate) async fn start(target: SocketAddr) -> io::Result<Self> {
         Self::start_classified(target, Arc::new(|_, _| 0)).await
     }
 
     /// The same, with classes.
-    pub async fn start_classified(target: SocketAddr, classify: Classify) -> io::Result<Self> {
+    pub(crate) async fn start_classified(
+        target: SocketAddr,
+        classify: Classify,
+    ) -> io::Result<Self> {
         Self::start_routed(target, classify, Arc::new(|_| Route::default())).await
     }
 
     /// The same, with receivers, by class.
-    pub async fn start_routed(
+    pub(crate) async fn start_routed(
         target: SocketAddr,
         classify: Classify,
         routes: Routes,
@@ -196,12 +199,12 @@ impl Proxy {
     }
 
     /// Sets the mode of every connection of one class, those to come included.
-    pub fn set_class(&self, class: Class, mode: Mode) {
+    pub(crate) fn set_class(&self, class: Class, mode: Mode) {
         self.change_class(class, |_| Modes::both(mode));
     }
 
     /// Does the same for one direction.
-    pub fn set_class_way(&self, class: Class, way: Way, mode: Mode) {
+    pub(crate) fn set_class_way(&self, class: Class, way: Way, mode: Mode) {
         self.change_class(class, |modes| modes.with(way, mode));
     }
 
@@ -215,7 +218,7 @@ impl Proxy {
     }
 
     /// Resets the connections of one class; others may be made at once.
-    pub fn reset_class(&self, class: Class) {
+    pub(crate) fn reset_class(&self, class: Class) {
         let state = self.shared.lock();
         for connection in state.live.values().filter(|connection| connection.class == class) {
             connection.modes.send_replace(Modes::both(Mode::Cut));
@@ -223,14 +226,14 @@ impl Proxy {
     }
 
     /// Sets the mode of one connection; returns whether it is still there.
-    pub fn set_connection(&self, id: ConnectionId, mode: Mode) -> bool {
+    pub(crate) fn set_connection(&self, id: ConnectionId, mode: Mode) -> bool {
         let state = self.shared.lock();
         let modes = Modes::both(mode);
         state.live.get(&id).map(|connection| connection.modes.send_replace(modes)).is_some()
     }
 
     /// Returns the live connections, the oldest first.
-    pub fn connections(&self) -> Vec<ConnectionId> {
+    pub(crate) fn connections(&self) -> Vec<ConnectionId> {
         self.shared.lock().live.keys().copied().collect()
     }
 }

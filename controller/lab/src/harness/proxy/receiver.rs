@@ -39,7 +39,7 @@ struct State {
 
 impl Receiver {
     /// Returns a receiver without delay.
-    pub fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         let (delay, rng, late_us) = (Delay::default(), Seeded::new(seed), oracle::histogram());
         let state =
             Arc::new(Mutex::new(State { delay, rng, held_until: None, link: None, late_us }));
@@ -48,7 +48,7 @@ impl Receiver {
 
     /// Returns the same receiver, whose packet-ins wait in the queue of a node.
     #[must_use]
-    pub fn with_capacity(self, capacity: Option<Capacity>) -> Self {
+    pub(crate) fn with_capacity(self, capacity: Option<Capacity>) -> Self {
         Self { capacity, ..self }
     }
 

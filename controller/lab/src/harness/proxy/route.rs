@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// The receivers at both ends of a connection. An end without one has no delay.
 #[derive(Clone, Debug, Default)]
-pub struct Ends {
+pub(crate) struct Ends {
     /// Where the dialled side is.
     pub there: Option<Receiver>,
     /// Where the dialler is.
@@ -19,7 +19,7 @@ pub struct Ends {
 
 /// The receivers of a connection.
 #[derive(Clone, Debug, Default)]
-pub struct Route {
+pub(crate) struct Route {
     /// The default receivers.
     pub usual: Ends,
     /// Others, for connections that show a sign.
@@ -28,7 +28,7 @@ pub struct Route {
 
 /// A byte pattern, and the receivers of connections that contain it.
 #[derive(Clone, Debug)]
-pub struct Special {
+pub(crate) struct Special {
     /// What the dialler sends among its first bytes.
     pub sign: &'static [u8],
     /// The receivers from the chunk with the pattern on.
@@ -36,11 +36,11 @@ pub struct Special {
 }
 
 /// Returns the route of connections of a class.
-pub type Routes = Arc<dyn Fn(Class) -> Route + Send + Sync>;
+pub(crate) type Routes = Arc<dyn Fn(Class) -> Route + Send + Sync>;
 
 /// A direction.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Way {
+pub(crate) enum Way {
     /// From the dialler to the target.
     There,
     /// From the target to the dialler.

@@ -146,7 +146,7 @@ impl VirtualSwitch {
     }
 
     /// Returns how long after `at` the first answer came to a packet-in that was raised later, if one came.
-    pub fn answered_after(&self, at: Duration) -> Option<Duration> {
+    pub(crate) fn answered_after(&self, at: Duration) -> Option<Duration> {
         let (ledger, since) = (self.ledger(), at.as_micros() as u64);
         let later = |number| ledger.raised_at(number).is_some_and(|raised| raised > since);
         let is_answer = |moment: &Moment| match moment.what {

@@ -90,7 +90,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Tells one application, or all, of an event, if this node answers for the switch.
-    pub fn tell_apps(&mut self, event: Event, only: Option<usize>) {
+    pub(crate) fn tell_apps(&mut self, event: Event, only: Option<usize>) {
         if let Some(apps) = &mut self.apps {
             apps.tell(event, only);
         }

@@ -32,7 +32,7 @@ pub fn check_shape(text: &str) -> Result<(), String> {
 }
 
 /// Does the same for a text that has aliases.
-pub fn check_aliases(text: &str) -> Result<(), String> {
+pub(crate) fn check_aliases(text: &str) -> Result<(), String> {
     alias_cost(text).map(drop)
 }
 

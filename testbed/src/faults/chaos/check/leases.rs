@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// What one node answered.
 #[derive(Clone, Debug)]
-pub struct Report {
+pub(crate) struct Report {
     /// The node, which held a lease when it answered.
     pub node: u64,
     /// When it was asked, in microseconds of the history.
@@ -22,11 +22,11 @@ pub struct Report {
 
 /// When each run of a node was first known to be dead.
 #[derive(Debug, Default)]
-pub struct Deaths(BTreeMap<(u64, u64), u64>);
+pub(crate) struct Deaths(BTreeMap<(u64, u64), u64>);
 
 impl Deaths {
     /// Takes in a report, and returns what it contradicts.
-    pub fn check(&mut self, report: &Report) -> Option<String> {
+    pub(crate) fn check(&mut self, report: &Report) -> Option<String> {
         let &Report { node, called_us, returned_us, boot, .. } = report;
         for &run in &report.dead {
             self.0.entry(run).or_insert(returned_us);

@@ -13,7 +13,7 @@
 use std::collections::BTreeSet;
 
 /// What operations do to a state.
-pub trait Model {
+pub(crate) trait Model {
     /// A state.
     type State: Clone + Ord;
     /// An operation with its outcome.
@@ -25,7 +25,7 @@ pub trait Model {
 
 /// An operation, and when it may have happened; times are of one clock, in any unit.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Operation<O> {
+pub(crate) struct Operation<O> {
     /// When it was called.
     pub called: u64,
     /// When its outcome came back; `None` if that is not known.
@@ -36,7 +36,7 @@ pub struct Operation<O> {
 
 /// The operation that fits nowhere.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Misfit {
+pub(crate) struct Misfit {
     /// Its place in what was checked: of all orders, the one that gets farthest ends at its return.
     pub index: usize,
     /// How many operations that order has placed before.
@@ -45,7 +45,7 @@ pub struct Misfit {
 
 /// Returns whether there is an order of `operations` that `model` allows from `start` on, and that no two of them
 /// contradict of which one returned before the other was called.
-pub fn check<M: Model>(
+pub(crate) fn check<M: Model>(
     model: &M,
     start: M::State,
     operations: &[Operation<M::Op>],

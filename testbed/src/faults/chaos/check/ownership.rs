@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// What a client did to a switch, or saw of it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Op {
+pub(crate) enum Op {
     /// Saw this owner and this token.
     Read(Option<u64>, u64),
     /// Brought about the change of this token.
@@ -61,7 +61,7 @@ impl Model for Register<'_> {
 }
 
 /// Returns what is not linearizable in a history, or contradicts the audit trail; a line for each switch.
-pub fn check(history: &[Entry], trails: &BTreeMap<Dpid, Trail>) -> Vec<String> {
+pub(crate) fn check(history: &[Entry], trails: &BTreeMap<Dpid, Trail>) -> Vec<String> {
     trails.iter().flat_map(|(&dpid, trail)| check_switch(dpid, history, trail)).collect()
 }
 
@@ -99,7 +99,7 @@ fn check_switch(dpid: Dpid, history: &[Entry], trail: &Trail) -> Vec<String> {
 }
 
 /// Returns how many operations of a history a check takes into account.
-pub fn operations(history: &[Entry]) -> u64 {
+pub(crate) fn operations(history: &[Entry]) -> u64 {
     let count = |entry: &Entry| match &entry.event {
         Event::Read(read) => read.switches.len() as u64,
         Event::Migrate(_) => 1,

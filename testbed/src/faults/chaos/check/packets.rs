@@ -41,7 +41,7 @@ pub struct Verdict {
 
 impl Verdict {
     /// Adds another's sums, and what is wrong there.
-    pub fn add(&mut self, other: Self) {
+    pub(crate) fn add(&mut self, other: Self) {
         self.answered += other.answered;
         self.lost += other.lost;
         self.unheard_by_survivors += other.unheard_by_survivors;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// What one node reports itself, without asking another.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct View {
+pub(crate) struct View {
     /// Last entry of the log that it has applied.
     pub applied: u64,
     /// A digest of all of its state, where it tells one.
@@ -15,14 +15,14 @@ pub struct View {
 }
 
 /// Returns whether all have applied the same entries, so that they can be compared at all.
-pub fn are_level(views: &BTreeMap<u64, View>) -> bool {
+pub(crate) fn are_level(views: &BTreeMap<u64, View>) -> bool {
     let mut applied = views.values().map(|view| view.applied);
     let first = applied.next();
     applied.all(|applied| Some(applied) == first)
 }
 
 /// Returns where nodes that have applied the same entries differ.
-pub fn check(views: &BTreeMap<u64, View>) -> Vec<String> {
+pub(crate) fn check(views: &BTreeMap<u64, View>) -> Vec<String> {
     let mut wrong = vec![];
     for ((one, left), (other, right)) in views.iter().zip(views.iter().skip(1)) {
         if left.digest != right.digest {

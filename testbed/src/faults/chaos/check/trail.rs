@@ -57,12 +57,12 @@ impl Trail {
     }
 
     /// Returns the changes, oldest first.
-    pub fn changes(&self) -> impl DoubleEndedIterator<Item = &Change> {
+    pub(crate) fn changes(&self) -> impl DoubleEndedIterator<Item = &Change> {
         self.changes.values()
     }
 
     /// Returns the change of a token.
-    pub fn of_token(&self, token: u64) -> Option<&Change> {
+    pub(crate) fn of_token(&self, token: u64) -> Option<&Change> {
         self.changes.get(&token)
     }
 
@@ -76,19 +76,19 @@ impl Trail {
     }
 
     /// Returns the owner at `token`.
-    pub fn owner_at(&self, token: u64) -> Option<u64> {
+    pub(crate) fn owner_at(&self, token: u64) -> Option<u64> {
         self.changes.range(..=token).next_back().map(|(_, change)| change.to)
     }
 
     /// Returns where an entry's owner before is not the owner after of the one before it.
-    pub fn gaps(&self) -> Vec<String> {
+    pub(crate) fn gaps(&self) -> Vec<String> {
         let pairs = self.changes.values().zip(self.changes.values().skip(1));
         let torn = pairs.filter(|(before, after)| after.from != Some(before.to));
         torn.map(|(before, after)| format!("a gap between {before:?} and {after:?}")).collect()
     }
 
     /// Returns what contradicts what a client was told of its migration.
-    pub fn contradicts(&self, asked: &Migrate) -> Option<String> {
+    pub(crate) fn contradicts(&self, asked: &Migrate) -> Option<String> {
         let by_reason = self.changes.values().find(|change| change.reason == asked.reason);
         let lost = |why: &str| Some(format!("{why}: {asked:?}"));
         match asked.outcome {
@@ -107,7 +107,7 @@ impl Trail {
     }
 
     /// Returns the change that a client's migration has brought about, if there is one.
-    pub fn effect_of(&self, asked: &Migrate) -> Option<&Change> {
+    pub(crate) fn effect_of(&self, asked: &Migrate) -> Option<&Change> {
         match asked.outcome {
             Outcome::Committed { id, token, .. } => self.change_by(id, token),
             Outcome::Unknown { .. } => {
