@@ -20,7 +20,6 @@ pub(crate) struct Poll {
 pub(crate) struct PreVote {
     pub(crate) is_granted: bool,
     pub(crate) last: Option<LogId>,
-    /// Releases before 0.5 send none.
     pub(crate) knowledge: Option<Knowledge>,
 }
 

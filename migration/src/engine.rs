@@ -273,7 +273,8 @@ impl Engine {
     }
 
     /// Returns whether nothing more will happen.
-    pub(crate) fn is_over(&self) -> bool {
+    #[cfg(test)]
+    fn is_over(&self) -> bool {
         self.over
     }
 

@@ -211,14 +211,17 @@ impl<P, L: Line<P>> Gate<P, L> {
         self.held.size().bytes
     }
 
+    /// Returns the memory that held packet-ins may take.
     pub fn max_bytes(&self) -> usize {
         self.limit.bytes
     }
 
+    /// Changes that limit.
     pub fn set_max_bytes(&mut self, bytes: usize) {
         self.limit.bytes = bytes;
     }
 
+    /// Counts packet-ins that were dropped elsewhere for lack of room.
     pub fn add_overflows(&mut self, count: usize) {
         self.overflows.count += count;
     }

@@ -28,15 +28,12 @@ pub use forwarding::{Forwarding, LINK_TIMEOUT, trace};
 pub use hosts::directory::{
     Claim, Directory, HostName, HostRecord, Merged, Names, NoHost, NoHostName, Sighting,
 };
-pub(crate) use hosts::directory::{MAX_ADDRESSES, MAX_RECORDS};
 pub use hosts::flapping::MacFlap;
 pub use hosts::state::ImportError;
-pub(crate) use hosts::transit::MAX_PATHS;
 pub use hosts::transit::{NoPath, Transit, next_ports, paths_between};
 pub use packet::ethernet::{Station, is_discovery};
 pub use packet::frames;
 pub use policy::gateways::{GATEWAY_MAC, Gateway, NoRouting, Routing, StaticRoute};
-pub(crate) use policy::gateways::{MAX_GATEWAYS, MAX_ROUTES};
 pub use policy::interfaces::{Interface, Interfaces};
 pub use policy::site::{
     Assigned, EVERY_SWITCH, MAX_POLICY_BYTES, Mode, NoMode, NoPolicy, Numberings, Policy,

@@ -71,6 +71,7 @@ const COMMAND: u32 = 0x4000_0000;
 const XID: Range<usize> = 4..8;
 
 impl Outbox {
+    /// Returns an empty outbox for a connection that speaks `version`.
     pub fn new(version: Version, retention: Retention) -> Self {
         let chunks = VecDeque::from([Chunk::default()]);
         Self {
@@ -161,6 +162,7 @@ impl Outbox {
         self.failure.take()
     }
 
+    /// Encodes later messages in this version.
     pub fn set_version(&mut self, version: Version) {
         self.version = version;
     }

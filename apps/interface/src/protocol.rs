@@ -211,14 +211,6 @@ impl Command {
     /// Reads the actions of a packet-out, such as `output:2` or `flood`.
     pub fn read_actions(
         text: &str,
-        ports: &dyn openflow::ofctl::Ports,
-    ) -> Result<Vec<Action>, String> {
-        Self::read_actions_for(text, &[], ports)
-    }
-
-    /// The same for this frame, whose headers they may rewrite.
-    pub fn read_actions_for(
-        text: &str,
         frame: &[u8],
         ports: &dyn openflow::ofctl::Ports,
     ) -> Result<Vec<Action>, String> {

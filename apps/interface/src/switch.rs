@@ -77,7 +77,7 @@ impl Switch<'_> {
     /// Sends the packet of this event on, with actions such as `output:2` or `flood`.
     pub fn forward(&mut self, actions: &str) -> Outcome {
         self.commands.push(Command::Send {
-            actions: Command::read_actions_for(actions, self.frame, self)?,
+            actions: Command::read_actions(actions, self.frame, self)?,
             data: None,
         });
         Ok(())
@@ -251,10 +251,7 @@ impl Remote<'_> {
 }
 
 fn new_packet(actions: &str, data: Bytes, ports: &dyn Ports) -> Result<Command, String> {
-    Ok(Command::Send {
-        actions: Command::read_actions_for(actions, &data, ports)?,
-        data: Some(data),
-    })
+    Ok(Command::Send { actions: Command::read_actions(actions, &data, ports)?, data: Some(data) })
 }
 
 impl Ports for Switch<'_> {

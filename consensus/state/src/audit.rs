@@ -125,7 +125,7 @@ fn seal(before: Seal, sequence: u64, deed: &AuditRecord) -> Seal {
     Seal(hash.finalize().into())
 }
 
-/// The last [`KEPT_ENTRIES`] entries, and the place of the one before them.
+/// The last `KEPT_ENTRIES` entries, and the place of the one before them.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Trail {
     anchor: Place,

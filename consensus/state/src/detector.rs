@@ -50,14 +50,19 @@ struct Refusal {
 /// What a leader knows of the other nodes at one moment.
 #[derive(Debug)]
 pub struct Round<'a> {
+    /// The node that judges.
     pub leader: NodeId,
+    /// The time by its clock.
     pub now: Duration,
+    /// For how long it has led.
     pub led_for: Duration,
     /// The time since this leader has heard each node.
     pub contact: &'a BTreeMap<NodeId, Duration>,
     /// The least time since any leader has.
     pub silence: &'a BTreeMap<NodeId, Duration>,
+    /// The length of a lease.
     pub lease: Duration,
+    /// The silence after which a node has failed.
     pub detect: Duration,
     /// How long a commit takes at the slowest node.
     pub commit: Duration,

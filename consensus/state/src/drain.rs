@@ -41,7 +41,7 @@ pub struct Drain {
     pub moved: u32,
     /// Moves that were aborted, repetitions included.
     pub failed: u32,
-    /// The last [`KEPT_FAILURES`] of them, oldest first.
+    /// The last `KEPT_FAILURES` of them, oldest first.
     pub failures: VecDeque<(Dpid, AbortReason)>,
     /// How it ended.
     pub end: Option<DrainEnd>,

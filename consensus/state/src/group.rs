@@ -120,7 +120,7 @@ impl fmt::Display for GroupId {
 }
 
 impl Ownership {
-    /// Returns the last [`KEPT_GROUPS`] groups.
+    /// Returns the last `KEPT_GROUPS` groups.
     pub fn groups(&self) -> &BTreeMap<GroupId, Group> {
         &self.later.groups
     }

@@ -23,6 +23,7 @@ pub struct Ledger {
     pub receipts: Vec<Arc<Receipt>>,
     /// The last attempt that has failed, and why, unless it has only lost to another write.
     pub failure: Option<(u64, Option<String>)>,
+    /// What each application has left at the switch.
     pub apps: BTreeMap<String, AppRecord>,
 }
 
@@ -68,6 +69,7 @@ pub struct Stub {
     pub attempt: u64,
     /// A digest of the event.
     pub event: u64,
+    /// When it was proposed, in milliseconds since 1970.
     pub unix_ms: u64,
     /// A digest of what it writes.
     pub content: u64,
@@ -76,6 +78,7 @@ pub struct Stub {
 /// A write that has won.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Receipt {
+    /// Which write it was.
     pub stub: Stub,
     /// By application and key, what it has replaced in the cluster's state.
     pub before: Vec<(String, String, Option<Item>)>,
@@ -97,6 +100,7 @@ impl Ownership {
         self.later.ledgers.iter().flat_map(|(dpid, it)| it.apps.keys().map(|app| (*dpid, &**app)))
     }
 
+    /// Returns what applications have written for the events of a switch.
     pub fn ledger(&self, dpid: Dpid) -> Option<&Ledger> {
         self.later.ledgers.get(&dpid)
     }

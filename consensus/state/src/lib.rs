@@ -63,13 +63,11 @@ mod withdrawn;
 
 pub use absent::STOPPED_TOO_LONG;
 pub use advance::Advance;
-pub(crate) use alarm::MAX_ALARMS;
 pub use alarm::{
     Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, Subject,
 };
 pub use apply_lock::Fenced;
 pub use apps::AppWrite;
-pub(crate) use audit::KEPT_ENTRIES;
 pub use audit::{Broken, Entry as AuditEntry, NoSeal, Place, Seal, Trail};
 pub use audit_record::{AuditRecord, MAX_AUDIT_RECORDS, Origin, Verdict};
 pub use balancer::Balancer;
@@ -82,7 +80,6 @@ pub(crate) use declared::MAX_OBJECT_NAME;
 pub use declared::{
     Declaration, Declarations, MAX_OBJECTS, Object, SERVICE_OBJECTS, is_managed, service_actor,
 };
-pub(crate) use drain::KEPT_FAILURES;
 pub use drain::{Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, MAX_PARALLEL, Occasion};
 pub use encoding::NoState;
 pub use entries::EntriesChange;

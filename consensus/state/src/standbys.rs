@@ -70,7 +70,7 @@ const RECENT_MOVES: usize = 128;
 
 impl StandbyLimit {
     /// All limits, the lowest first.
-    pub(crate) const ALL: [Self; 3] = [Self::One, Self::Two, Self::All];
+    pub const ALL: [Self; 3] = [Self::One, Self::Two, Self::All];
 
     /// Returns the name that commands use.
     pub fn name(self) -> &'static str {
@@ -81,6 +81,7 @@ impl StandbyLimit {
         }
     }
 
+    /// Returns the greatest number of standbys that it allows.
     pub fn count(self) -> usize {
         match self {
             Self::One => 1,

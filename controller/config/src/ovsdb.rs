@@ -7,7 +7,9 @@ use std::net::SocketAddr;
 /// Where the node listens as a manager, and what it sets.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Ovsdb {
+    /// Where switches dial this node as their manager.
     pub listen: SocketAddr,
+    /// What the node sets in their databases.
     pub settings: ovsdb::Settings,
 }
 

@@ -66,14 +66,6 @@ pub(crate) fn half_width(samples: &[f64]) -> Option<f64> {
         .then(|| distrs::StudentsT::ppf(0.975, n - 1.0) * (squares / (n - 1.0) / n).sqrt())
 }
 
-/// Returns the 95 % confidence interval of the median of sorted values, whatever their distribution; six are needed.
-pub(crate) fn median_interval(sorted: &[u64]) -> Option<[u64; 2]> {
-    // The number of values below the median is binomial.
-    let n = sorted.len() as f64;
-    let rank = ((n + 1.0 - 1.96 * n.sqrt()) / 2.0) as usize;
-    (sorted.len() >= 6).then(|| [sorted[rank - 1], sorted[sorted.len() - rank]])
-}
-
 /// Returns a figure with the six decimals of the CSV files.
 pub(crate) fn rounded(value: f64) -> f64 {
     (value * 1e6).round() / 1e6
@@ -105,15 +97,6 @@ mod tests {
         assert!((few.ci95 / many.ci95 - 10.17).abs() < 0.1);
         let two = Summary::of([10, 20]);
         assert_eq!((two.p50, two.ci95.round()), (15, 64.0), "t is 12.7 for two samples");
-    }
-
-    #[test]
-    fn the_interval_of_a_median_has_the_ranks_of_the_tables() {
-        let of = |n| median_interval(&Vec::from_iter(1..=n));
-        assert_eq!(
-            [of(5), of(6), of(10), of(100)],
-            [None, Some([1, 6]), Some([2, 9]), Some([40, 61])]
-        );
     }
 
     #[test]

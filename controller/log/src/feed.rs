@@ -68,19 +68,6 @@ impl Feed {
         }
     }
 
-    /// Waits for a change that `concerns` the task, and skips all others.
-    pub(crate) async fn next_that(
-        &mut self,
-        concerns: impl Fn(&StateChange) -> bool,
-    ) -> Option<StateChange> {
-        loop {
-            let changes = self.next().await?;
-            if concerns(&changes) {
-                return Some(changes);
-            }
-        }
-    }
-
     /// Returns all changes since the last call, merged.
     pub fn take(&mut self) -> Option<StateChange> {
         let mut all = std::mem::take(&mut self.is_new).then_some(StateChange::Anything);

@@ -26,6 +26,7 @@ use tonic::Status;
 /// The node's applications, in the order of its chain.
 #[derive(Debug, Default)]
 pub struct Apps {
+    /// One for each application.
     pub slots: Vec<Slot>,
     /// The state that ended sessions have left.
     pub left: Left<Replica>,
@@ -58,7 +59,9 @@ impl std::fmt::Debug for Extensions {
 /// One application.
 #[derive(Debug)]
 pub struct Slot {
+    /// Its name in the configuration.
     pub name: String,
+    /// The way to its program.
     pub link: Mutex<Link>,
     /// Messages from it.
     pub heard: AtomicU64,
@@ -68,8 +71,11 @@ pub struct Slot {
     pub loading_ms: AtomicU64,
     pub(crate) events: AtomicU64,
     pub(crate) busy_us: AtomicU64,
+    /// How often its handlers have failed.
     pub errors: AtomicU64,
+    /// The text of the last such failure.
     pub last_error: Mutex<String>,
+    /// What its program has printed.
     pub output: Output,
     /// A reload that waits to begin.
     pub reload: Mutex<Option<Reload>>,
@@ -87,7 +93,9 @@ pub type Call = (Request, oneshot::Sender<Result<AppResponse, Status>>);
 /// The queues of the task that drives a copy for the cluster.
 #[derive(Debug)]
 pub struct Central {
+    /// Commands that other copies address to it.
     pub mail: Sender<Command>,
+    /// Calls of its endpoints.
     pub calls: Sender<Call>,
 }
 
@@ -103,9 +111,11 @@ pub struct Successor {
 /// The way to an application.
 #[derive(Clone, Debug)]
 pub struct Link {
+    /// Whether it is up, and its manifest.
     pub presence: Presence,
     /// Each session has a bounded number of events in it, and a connection that does not read is ended.
     pub inputs: Option<UnboundedSender<Vec<Input>>>,
+    /// What its connection has asked for.
     pub options: Options,
     /// What it has been told of the cluster.
     pub(crate) shared: Arc<Shared>,
@@ -133,8 +143,11 @@ pub struct Attachment {
 /// Replies of an application for one switch.
 #[derive(Debug)]
 pub struct Replies {
+    /// Its place in the chain.
     pub app: usize,
+    /// In the order of their events.
     pub replies: Vec<Reply>,
+    /// The time that its handlers have taken.
     pub busy: Duration,
 }
 
@@ -184,6 +197,7 @@ impl Apps {
         }
     }
 
+    /// Returns whether any application is not idle.
     #[inline]
     pub fn is_on(&self) -> bool {
         self.is_on.load(Ordering::Relaxed)
@@ -306,15 +320,6 @@ impl Slot {
 impl Registry {
     /// Connects an application; returns its end of the connection, and its inputs. An empty batch asks for a sign of life.
     pub fn attach(
-        self: &Arc<Self>,
-        name: &str,
-        manifest: Manifest,
-    ) -> Result<(Attachment, UnboundedReceiver<Vec<Input>>), Status> {
-        self.attach_with(name, manifest, Options::default())
-    }
-
-    /// The same with options.
-    pub fn attach_with(
         self: &Arc<Self>,
         name: &str,
         manifest: Manifest,

@@ -77,6 +77,7 @@ impl Cause {
 }
 
 impl SharedCeiling {
+    /// Returns the ceiling in force.
     #[inline]
     pub fn get(&self) -> Ceiling {
         // Relaxed is enough: no other data is published with it.

@@ -28,7 +28,7 @@ pub struct Sample {
     pub is_moving: bool,
 }
 
-/// The samples of one switch, as sums that fade within [`WINDOW_S`].
+/// The samples of one switch, as sums that fade within `WINDOW_S`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DemandMeter {
     last: Option<(Sample, Duration)>,
@@ -45,6 +45,7 @@ const WINDOW_S: f64 = Demand::WINDOW_S;
 const MAX_CORRECTION: f64 = 4.0;
 
 impl DemandMeter {
+    /// Takes in the counters of a session. Time in which the switch moves does not count.
     pub fn note(&mut self, sample: Sample, now: Duration) {
         let Some((before, then)) = self.last.replace((sample, now)) else { return };
         if before.is_moving || sample.is_moving {
@@ -67,6 +68,7 @@ impl DemandMeter {
         }
     }
 
+    /// Returns the recent rates and waits.
     pub fn demand(&self) -> Demand {
         let (sample, _) = self.last.unwrap_or_default();
         // Unread packet-ins have no time of arrival, so Little's law estimates their wait.

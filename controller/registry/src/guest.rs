@@ -96,6 +96,7 @@ impl Registry {
 }
 
 impl SharedState {
+    /// Publishes the state of the session's guest.
     pub fn set_guest(&self, view: &GuestView) {
         if let Some(shown) = &self.guest {
             shown.lock().clone_from(view);

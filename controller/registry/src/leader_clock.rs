@@ -13,8 +13,11 @@ pub struct LeaderClock {
 /// The leader's time, and this node's before the question and after the answer.
 #[derive(Clone, Copy, Debug)]
 pub struct Reading {
+    /// When this node asked.
     pub asked_us: u64,
+    /// What the leader answered.
     pub leader_us: u64,
+    /// When the answer came.
     pub answered_us: u64,
 }
 

@@ -35,7 +35,6 @@ pub use query::{
     remove, run_query,
 };
 pub use query::{Query, QueryResult, Removal};
-pub(crate) use report::own_session;
 pub use report::{checked_session, describe_state, own_loads, own_states};
 use unplugged::Unplugged;
 pub use usage::Smoother;
@@ -70,6 +69,7 @@ pub struct Registry {
     rough_size: AtomicUsize,
     /// Switches whose last session has ended because it alone was cut off.
     pub cut_off: Mutex<BTreeSet<Dpid>>,
+    /// Hosts that were behind a port that went down.
     pub unplugged: Unplugged,
     /// Host locations.
     pub hosts: Hosts,
@@ -79,9 +79,11 @@ pub struct Registry {
     pub busy: busy::Busy,
     /// The clock by which migrations are timed.
     pub clock: LeaderClock,
+    /// Digests of this node's state, which other nodes compare with theirs.
     pub digests: digests::Digests,
     /// Users' applications.
     pub apps: Apps,
+    /// What all sessions know of the guest.
     pub shared_guest: guest::SharedGuest,
     /// Where the node's guest listens.
     guest: Option<SocketAddr>,
@@ -156,7 +158,9 @@ pub enum Command {
 /// The state that a session's task shares with the rest of the node.
 #[derive(Debug)]
 pub struct SharedState {
+    /// The address of the switch.
     pub peer_addr: String,
+    /// The version of OpenFlow that the session speaks.
     pub version: Version,
     pub(crate) since: Instant,
     /// Whether this node has applied all that the log held at that time.
@@ -167,19 +171,26 @@ pub struct SharedState {
     pub shed: AtomicU64,
     /// Packet-ins that were admitted, and shed for lack of room.
     pub shed_at_seat: AtomicU64,
+    /// The time that the guest has spent on its packet-ins.
     pub guest_ms: AtomicU64,
+    /// The smoothed load that the switch causes.
     pub usage: Mutex<Smoother>,
+    /// What the switch offers, and what the node answers.
     pub demand: Mutex<DemandMeter>,
+    /// The round trip to the switch.
     pub round_trip_ms: AtomicU32,
     /// Set by the admission task. Only the session writes the other fields.
     pub ceiling: SharedCeiling,
     /// Messages that the fence kept from the switch.
     pub fenced: AtomicU64,
+    /// Packet-ins that were answered from copies after a take-over.
     pub replayed: AtomicU64,
+    /// Gaps in the delivery of packet-ins.
     pub gaps: AtomicU64,
     pub(crate) status: Mutex<SwitchStatus>,
     /// Distinguishes the switch from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
+    /// The names of the switch's ports.
     pub port_names: Mutex<Arc<PortNames>>,
     pub(crate) guest: Option<Mutex<GuestView>>,
     /// The application that keeps the node from serving the switch.
@@ -199,6 +210,7 @@ struct Session {
 pub struct Registration {
     registry: Arc<Registry>,
     dpid: Dpid,
+    /// What other tasks ask of the session.
     pub mailbox: Arc<Mailbox>,
 }
 
@@ -414,6 +426,7 @@ impl SharedState {
         })
     }
 
+    /// Returns the status that the seat has last published.
     #[inline]
     pub fn status(&self) -> SwitchStatus {
         *self.status.lock()

@@ -5,8 +5,10 @@ use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
+/// What wakes a session.
 #[derive(Debug)]
 pub enum Mail {
+    /// Another task asks something of it.
     Command(Command),
     /// The log has changed for the switch.
     Nudge,

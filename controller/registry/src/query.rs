@@ -19,7 +19,9 @@ use tonic::Status;
 /// A multipart request, and the channel for its reply.
 #[derive(Debug)]
 pub struct Query {
+    /// What the switch is asked.
     pub body: MultipartRequestBody,
+    /// Who waits for the reply.
     pub reply_to: oneshot::Sender<QueryResult>,
     /// Set whenever the switch sends a part of a reply.
     pub has_progress: Arc<AtomicBool>,
@@ -28,7 +30,9 @@ pub struct Query {
 /// Flows to delete, and a channel that reports whether the deletions were sent.
 #[derive(Debug)]
 pub struct Removal {
+    /// The strict deletions.
     pub flows: Vec<FlowMod>,
+    /// Who waits for the outcome.
     pub reply_to: oneshot::Sender<bool>,
 }
 
@@ -83,12 +87,8 @@ pub fn encode_deletions(flows: &[FlowStats]) -> Vec<Vec<u8>> {
 
 /// Deletes flows over this node's session, as the switch's owner.
 pub async fn remove(registry: &Registry, dpid: Dpid, flows: Vec<Vec<u8>>) -> Result<(), Status> {
-    // Older releases send a filter by cookie, which OpenFlow 1.0 lacks.
-    let has_masks = registry.session(dpid).is_some_and(|session| session.version > Version::V1_0);
     let read = |flow| match Frame::decode(&Bytes::from(flow)).map(|frame| frame.message) {
-        Ok(Message::FlowMod(flow)) if flow.command == FlowModCommand::DeleteStrict => {
-            Ok(FlowMod { cookie_mask: if has_masks { flow.cookie_mask } else { 0 }, ..flow })
-        }
+        Ok(Message::FlowMod(flow)) if flow.command == FlowModCommand::DeleteStrict => Ok(flow),
         Ok(_) | Err(_) => Err(Status::invalid_argument("expected strict deletions of flows")),
     };
     let flows = flows.into_iter().map(read).collect::<Result<_, Status>>()?;

@@ -15,7 +15,7 @@ pub struct Usage {
     pub processor: f64,
 }
 
-/// Turns totals into rates: an average at first, which forgets exponentially once it spans [`WINDOW`].
+/// Turns totals into rates: an average at first, which forgets exponentially once it spans `WINDOW`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Smoother {
     last: Option<(Usage, Duration)>,

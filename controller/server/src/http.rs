@@ -10,7 +10,7 @@
 //! | `/ui/` | the web page, read-only |
 //! | `/` | this list, as JSON |
 //!
-//! A node that waits for disk space reports only that ([`serve_waiting`]).
+//! A node that waits for disk space reports only that (`serve_waiting`).
 
 use crate::operations::Operations;
 use crate::{HostNames, Node, page, traffic};
@@ -37,17 +37,8 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
-/// Serves `listener` forever.
+/// Serves `listener` forever. `shared` is the address of a load balancer in front of it.
 pub(crate) async fn serve(
-    listener: tokio::net::TcpListener,
-    node: Node,
-    metrics: Metrics,
-) -> io::Result<()> {
-    serve_behind(listener.into(), node, metrics, None).await
-}
-
-/// The same, behind a load balancer with the address `shared`.
-pub(crate) async fn serve_behind(
     listener: TcpListener,
     node: Node,
     metrics: Metrics,
@@ -61,15 +52,6 @@ pub(crate) async fn serve_behind(
 
 /// Serves `listener` forever, for a node that waits for disk space under `dir`.
 pub(crate) async fn serve_waiting(
-    listener: tokio::net::TcpListener,
-    dir: PathBuf,
-    metrics: Metrics,
-) -> io::Result<()> {
-    serve_waiting_as(listener, dir, metrics, HostNames::new([])).await
-}
-
-/// The same, under these host names.
-pub(crate) async fn serve_waiting_as(
     listener: tokio::net::TcpListener,
     dir: PathBuf,
     metrics: Metrics,
@@ -99,7 +81,7 @@ pub(crate) async fn accept(
 ) {
     let service = TowerToHyperService::new(router);
     let port = Listener::new(Port::Http, bounds, metrics, None);
-    port.open_on(listener, move |stream, connection, eviction| {
+    port.open(listener, move |stream, connection, eviction| {
         serve_connection(stream, connection, eviction, service.clone())
     })
     .await;
@@ -281,7 +263,7 @@ mod tests {
     async fn get_with(bench: &Bench, path: &str, headers: &str) -> (String, String) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let server = tokio::spawn(serve(listener, bench.node.clone(), Metrics::new()));
+        let server = tokio::spawn(serve(listener.into(), bench.node.clone(), Metrics::new(), None));
         let mut stream = TcpStream::connect(address).await.unwrap();
         let request =
             format!("GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n{headers}\r\n");
@@ -329,7 +311,7 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let shared = Some(listener.local_addr().unwrap().to_string());
             assert!(!leads_to_no_ready_node(shared.clone()).await);
-            tokio::spawn(serve(listener, bench.node.clone(), Metrics::new()));
+            tokio::spawn(serve(listener.into(), bench.node.clone(), Metrics::new(), None));
             assert_eq!(leads_to_no_ready_node(shared).await, is_needed);
         }
         let closed = tokio::net::TcpSocket::new_v4().unwrap();

@@ -25,10 +25,10 @@ mod traffic;
 pub use apps::Factory;
 pub use apps::check::check_reply;
 pub use convert::{marks_from, place_from, trail_from};
-pub(crate) use events::EventBuffer;
+pub use events::EventBuffer;
 pub use events::log_observer;
 pub use host_names::HostNames;
-// The command line shares the limits of files, and finds the rules that older releases declared as flows.
+// The command line shares the limits of files.
 pub use operations::file;
 pub use operations::snapshot_counts;
 pub use port::serve;

@@ -33,7 +33,7 @@ pub async fn serve(
     let (security, is_plain) = (node.security.clone(), node.security.people().is_none());
     let bounds = Bounds::with_capacity(MAX_CONNECTIONS);
     let port = Listener::new(Port::Admin, bounds, node.metrics.clone(), Some(node.audit.clone()));
-    let incoming = grpc::incoming_on(port, listener.into(), move || security.people(), &node.doors);
+    let incoming = grpc::incoming(port, listener.into(), move || security.people(), &node.doors);
     let audit = node.audit.clone();
     let service = Arc::new(service::Service(Operations::new(node.clone())));
     let rest = rest::router(Rest { service: Arc::clone(&service), audit: audit.clone() });

@@ -103,7 +103,7 @@ impl Api for Server {
         let (shared, guest) = (node.config.shared_http.clone(), node.config.guest);
         let (metrics, node) = (node.metrics.clone(), self.node(node));
         Box::pin(async move {
-            let own = http::serve_behind(listener, node.clone(), metrics, shared);
+            let own = http::serve(listener, node.clone(), metrics, shared);
             match guest.address.and(guest.rest_listen) {
                 Some(address) => tokio::try_join!(own, crate::guest_rest::serve(address, node))?.0,
                 None => own.await?,
@@ -114,6 +114,6 @@ impl Api for Server {
 
     fn serve_waiting(&self, listener: TcpListener, config: &Config, metrics: Metrics) -> Serving {
         let (dir, names) = (config.data_dir.clone(), HostNames::new(config.host_names.clone()));
-        Box::pin(async { Ok(http::serve_waiting_as(listener, dir, metrics, names).await?) })
+        Box::pin(async { Ok(http::serve_waiting(listener, dir, metrics, names).await?) })
     }
 }

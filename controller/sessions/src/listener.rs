@@ -33,7 +33,7 @@ async fn accept(socket: TcpListener, node: Arc<Dependencies>, sessions: Handle) 
     let handle = move |stream, connection, eviction| {
         handle(stream, connection, eviction, Arc::clone(&node), sessions.clone())
     };
-    listener.open_on(socket, handle).await;
+    listener.open(socket, handle).await;
 }
 
 async fn handle(

@@ -1,7 +1,7 @@
 //! The command line of `baton`.
 //!
 //! Results go to standard output, progress and errors to standard error. Each kind of failure has its own exit code
-//! ([`Exit`]). An error says what failed, why, what has not changed, and what to try next.
+//! (`Exit`). An error says what failed, why, what has not changed, and what to try next.
 
 mod advice;
 mod app_programs;

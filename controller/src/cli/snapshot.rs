@@ -120,7 +120,7 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
         }
     })?;
     if !args.dry_run
-        && let Err(error) = restored.write(&config.data_dir)
+        && let Err(error) = restored.write(&config.data_dir, None)
     {
         out::notice(format!("warning: this restore will be missing from the audit trail: {error}"));
     }

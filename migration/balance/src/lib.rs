@@ -70,7 +70,6 @@ mod tests;
 mod unit;
 
 pub use balancer::{Balancer, Decision, Reports};
-pub(crate) use change::MAX_VARIABLES;
 pub use change::Refusal;
 pub use demand::Demand;
 pub use group::Links;

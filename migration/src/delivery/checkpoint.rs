@@ -50,6 +50,7 @@ const DIGESTED_BYTES: usize = 64;
 const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15;
 
 impl Name {
+    /// The bits of a number that a checkpoint carries.
     pub const MASK: u32 = (1 << 24) - 1;
 
     /// Returns a first name that other sessions are unlikely to be near to.

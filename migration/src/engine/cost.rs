@@ -62,11 +62,6 @@ impl Protocol {
     pub(crate) fn cost_among(self, candidates: usize, rule: Rule) -> Cost {
         World::new(self, candidates, rule).run()
     }
-
-    /// Returns the same on a switch that tells controllers of each other, as OpenFlow 1.5 has it.
-    pub(crate) fn cost_told(self, candidates: usize, rule: Rule) -> Cost {
-        World::new(self, candidates, rule).told().run()
-    }
 }
 
 enum Arrival {
@@ -104,11 +99,6 @@ impl World {
             cost: Cost::default(),
             cut: None,
         }
-    }
-
-    fn told(mut self) -> Self {
-        self.engines.iter_mut().skip(1).for_each(|engine| engine.told = true);
-        self
     }
 
     fn run(&mut self) -> Cost {
@@ -279,11 +269,16 @@ mod tests {
     /// Start, EQUAL, its reply, status x2, state, barrier, its reply, end, MASTER, its reply, status x2.
     #[test]
     fn erc_costs_what_was_published_where_the_switch_tells_of_roles() {
-        let cost = Protocol::Erc.cost_told(1, Rule::First);
+        let cost_told = |protocol| {
+            let mut world = World::new(protocol, 1, Rule::First);
+            world.engines.iter_mut().skip(1).for_each(|engine| engine.told = true);
+            world.run()
+        };
+        let cost = cost_told(Protocol::Erc);
         let hops = Hops { source: 2, target: 3, switch: 3 };
         assert_eq!((cost.messages, cost.notices, cost.hops, cost.window), (13, 2, hops, 5));
         for protocol in Protocol::ALL {
-            let (told, plain) = (protocol.cost_told(1, Rule::First), protocol.cost());
+            let (told, plain) = (cost_told(protocol), protocol.cost());
             assert_eq!((told.hops, told.window), (plain.hops, plain.window), "{protocol}");
         }
     }

@@ -118,6 +118,7 @@ impl FromStr for Protocol {
     }
 }
 
+/// Returns the value among `all` that has this name. The error calls it a `kind`.
 pub fn find<T: Copy>(
     kind: &'static str,
     name: &str,

@@ -6,7 +6,7 @@ use crate::{Interface, Mode, Policy, Vlans};
 use openflow::nicira::{RegLoad, Subfield};
 use openflow::{Action, Dpid, FlowMod, Instruction, NiciraAction, PortNo, TableId};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::Duration;
 use tables::layout::registers::STATE;
 
@@ -44,8 +44,11 @@ pub struct Setup {
 /// The gateways and the VLANs of a switch's ports, as they were until some time.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Former {
+    /// When they were replaced.
     pub until: Duration,
+    /// The gateways, by VLAN.
     pub gateways: BTreeMap<u16, Interface>,
+    /// VLANs by port.
     pub vlans: Arc<Vlans>,
 }
 
@@ -73,12 +76,6 @@ pub const RULES_PRIORITY: u16 = tables::layout::priorities::RULES.last;
 pub(crate) const CONTINUE_BIT: u16 = 31;
 
 impl Setup {
-    /// Returns the setup of a switch about which nothing is said or known.
-    pub(crate) fn none() -> &'static Self {
-        static NONE: LazyLock<Setup> = LazyLock::new(Setup::default);
-        &NONE
-    }
-
     /// Returns whether the switch tracks connections.
     pub(crate) fn tracks(&self, dpid: Dpid) -> bool {
         self.policy.rules_of(dpid).is_some_and(|list| list.is_stateful())

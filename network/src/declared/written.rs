@@ -52,14 +52,6 @@ impl Written {
         Ok(Self { spec, placeholders, text })
     }
 
-    /// Reads a match alone, and returns its canonical text.
-    pub(crate) fn read_match(text: &str) -> Result<String, NoSpec> {
-        let read = |ports: &dyn Ports| Ok(ofctl::parse_match(text, ports)?);
-        let (fields, ports) = with_placeholders(text, PLACEHOLDERS, read)?;
-        ofctl::check_repeats(text, &ports)?;
-        Ok(ofctl::fields(&fields).with_ports(&ports).to_string())
-    }
-
     /// Returns the default name of a flow that is given with or without its actions, and with its fields in any order.
     pub fn name_of_flow(text: &str) -> Option<String> {
         let read = |text: &str| Self::read(Kind::Flow, text).ok();

@@ -92,7 +92,7 @@ impl PortTable {
     }
 
     /// Returns whether there are none.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.ports.is_empty()
     }
 

@@ -71,7 +71,7 @@ pub enum NoRoute {
     /// Their frames to each other pass no switch.
     #[error("both hosts are behind the same port")]
     SamePort,
-    /// The path is longer than [`MAX_LEGS`].
+    /// The path is longer than `MAX_LEGS`.
     #[error("the path has more than {MAX_LEGS} switches")]
     TooLong,
     /// Another connection has the same hosts under other names.

@@ -23,7 +23,7 @@ pub struct Gateway {
 pub struct StaticRoute {
     /// The network.
     pub to: IpNet,
-    /// The router, in the network of a gateway. A link-local one has its VLAN inside; see [`Self::router`].
+    /// The router, in the network of a gateway. A link-local one has its VLAN inside; see `router`.
     pub via: IpAddr,
 }
 

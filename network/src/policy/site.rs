@@ -324,13 +324,8 @@ impl Policy {
         self.lists.retain(|assigned| !assigned.switches.is_empty());
     }
 
-    /// Checks all of it.
-    pub(crate) fn check(&self) -> Result<(), NoPolicy> {
-        self.check_within(&mut |_| true)
-    }
-
-    /// Does the same, and fails once there is no room for the flows of a rule. A short rule that names sets can take thousands.
-    pub fn check_within(&self, is_room: &mut dyn FnMut(usize) -> bool) -> Result<(), NoPolicy> {
+    /// Checks all of it, and fails once there is no room for the flows of a rule. A short rule that names sets can take thousands.
+    pub fn check(&self, is_room: &mut dyn FnMut(usize) -> bool) -> Result<(), NoPolicy> {
         let bytes = postcard::experimental::serialized_size(&(self, &self.interfaces))
             .unwrap_or(usize::MAX);
         if bytes > MAX_POLICY_BYTES {

@@ -250,7 +250,7 @@ impl Network {
             topology,
             directory,
             vlans,
-            setup: declared::Setup::none(),
+            setup: &declared::Setup::default(),
             keys,
         };
         what(&mut switch.app, &cx, &mut out);

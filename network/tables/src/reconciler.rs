@@ -16,9 +16,7 @@ use crate::leftovers::Leftovers;
 use crate::meter::{Meter, MeterChange, MeterStatus};
 use crate::miss::Miss;
 use crate::pipeline::{Pipeline, PipelineUse};
-use openflow::{
-    ErrorCode, ErrorMessage, FlowMod, FlowRemoved, Message, MultipartReply, TableId, Version, Xid,
-};
+use openflow::{ErrorCode, FlowMod, FlowRemoved, Message, TableId, Version, Xid};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -65,13 +63,8 @@ pub struct Report {
 }
 
 impl<T: Target> Reconciler<T> {
-    /// Returns the reconciler of a switch that speaks `version`; it does nothing before [`Self::owned`].
-    pub(crate) fn new(version: Version) -> Self {
-        Self::with_table(version, TableId(0))
-    }
-
-    /// As [`Self::new`], for a switch that has its table-miss flow in `table`.
-    pub fn with_table(version: Version, table: TableId) -> Self {
+    /// Returns the reconciler of a switch that has its table-miss flow in `table`. It does nothing before [`Self::owned`].
+    pub fn new(version: Version, table: TableId) -> Self {
         Self {
             target: Arc::default(),
             needs: Needs::default(),
@@ -233,32 +226,6 @@ impl<T: Target> Reconciler<T> {
         }
     }
 
-    /// Handles one part of a multipart reply; returns whether the query was this reconciler's.
-    pub(crate) fn multipart(
-        &mut self,
-        xid: Xid,
-        reply: &MultipartReply,
-        now: Duration,
-        sender: &mut dyn Sender,
-    ) -> bool {
-        self.handle_and_tick(xid, Reply::Part(reply), now, sender)
-    }
-
-    /// Handles a barrier reply; returns whether the barrier was this reconciler's.
-    pub(crate) fn barrier(&mut self, xid: Xid, now: Duration, sender: &mut dyn Sender) -> bool {
-        self.handle_and_tick(xid, Reply::Barrier, now, sender)
-    }
-
-    /// Handles an error; returns whether the message at fault was this reconciler's.
-    pub(crate) fn refused(&mut self, xid: Xid, error: &ErrorMessage, now: Duration) -> bool {
-        self.handle_reply(xid, Reply::Error(error), now)
-    }
-
-    /// Handles `OFPT_FLOW_REMOVED`.
-    pub(crate) fn flow_removed(&mut self, removed: &FlowRemoved, now: Duration) {
-        self.handle_removed(removed, now);
-    }
-
     /// Returns the names and revisions of idle flows whose declarations are to be withdrawn. One that stays declared comes again.
     pub fn take_expired(&mut self, now: Duration) -> Vec<(String, u64)> {
         self.declared.tracker.take_expired(now)
@@ -295,20 +262,6 @@ impl<T: Target> Reconciler<T> {
             || self.declared.handle(xid, reply, now)
             || self.miss.handle(xid, reply, now)
             || self.meter.handle(xid, reply, now)
-    }
-
-    fn handle_and_tick(
-        &mut self,
-        xid: Xid,
-        reply: Reply<'_>,
-        now: Duration,
-        sender: &mut dyn Sender,
-    ) -> bool {
-        let is_ours = self.handle_reply(xid, reply, now);
-        if is_ours {
-            self.tick(now, sender);
-        }
-        is_ours
     }
 
     /// A standby records it too: if it takes over, it must not install an expired flow again.

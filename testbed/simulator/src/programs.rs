@@ -22,7 +22,7 @@ impl Tickets {
     pub(crate) async fn run(registry: Arc<Registry>) {
         loop {
             let mut runner = Runner::new(Box::new(Self));
-            let attached = registry.attach_with(Self::NAME, Self.manifest(), runner.options());
+            let attached = registry.attach(Self::NAME, Self.manifest(), runner.options());
             let Ok((attachment, mut batches)) = attached else { return };
             while let Some(inputs) = batches.recv().await.filter(|_| !batches.is_closed()) {
                 let replies = Vec::from_iter(inputs.into_iter().flat_map(|it| runner.handle(it)));

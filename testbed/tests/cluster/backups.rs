@@ -1,4 +1,4 @@
-//! Snapshots on the worst day: without a majority, into pipes, by the node itself, and by old clients.
+//! Snapshots on the worst day: without a majority, into pipes, and by the node itself.
 
 use super::common::*;
 use std::fs;

@@ -26,11 +26,6 @@ const OWNER: NodeId = NodeId(1);
 const STANDBY: NodeId = NodeId(2);
 const SWITCH: Dpid = Dpid(1);
 
-/// Has a seat with the built-in forwarding learn all hosts and then answer `rounds` rounds; returns the flows that it sent in those.
-pub(crate) fn answer(version: Version, delivery: Delivery, rounds: u32) -> u64 {
-    Flood { version, delivery, has_standby: false, read_bytes: 64 << 10 }.run(rounds).flows
-}
-
 /// How a flood is received.
 #[derive(Clone, Copy, Debug)]
 pub struct Flood {

@@ -57,12 +57,6 @@ pub trait Service: Send + Sync {
         None
     }
 }
-
-/// The action by which a flow has the access rules judge a packet again, after it has changed its addresses. A `resubmit(,0)` must follow.
-pub const JUDGE_AGAIN: &str = "load:0->NXM_NX_REG15[13]";
-/// The action by which a flow lets Baton's forwarding take a frame as its own: it learns nothing from it, and trusts its VLAN tag.
-/// A `resubmit(,0)` must follow.
-pub const AS_OWN: &str = "load:0xfffd->NXM_OF_IN_PORT[]";
 /// The key of a service's state in which the leader says how far it is.
 pub const STATUS: &str = "status";
 
@@ -89,9 +83,4 @@ pub fn digest(text: &str) -> u64 {
     });
     // The low bits of FNV depend only on the low bits of each byte.
     hash ^ hash >> 32
-}
-
-/// Returns an ARP request for `address` (RFC 5227 §2.1.1). Its reply makes the host known to Baton.
-pub fn arp_probe(address: std::net::Ipv4Addr, tag: Option<u16>) -> Vec<u8> {
-    frames::probe(address.into(), GATEWAY_MAC, tag)
 }

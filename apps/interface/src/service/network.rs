@@ -102,11 +102,6 @@ impl Network {
         Host::by_address(&self.hosts)
     }
 
-    /// Returns the links that leave a switch.
-    pub fn links_of(&self, dpid: Dpid) -> impl Iterator<Item = &Link> {
-        self.links.iter().filter(move |link| link.from.0 == dpid)
-    }
-
     /// Returns shortest paths to a switch.
     pub fn tree_to(&self, root: Dpid) -> Tree {
         let mut arriving = BTreeMap::<Dpid, Vec<Link>>::new();
@@ -157,30 +152,6 @@ impl View {
             .filter_map(|port| self.vlans.of(port))
             .flat_map(|it| it.tagged.iter().copied().chain(it.untagged))
             .collect()
-    }
-
-    /// Returns the flows of a table that writes a frame's VLAN into bits 0 to 11 of `reg10`, or 4095 if its port does not take it.
-    pub fn vlan_table(&self, table: u8) -> Vec<String> {
-        let from_tag = "move:NXM_OF_VLAN_TCI[0..11]->NXM_NX_REG10[0..11]";
-        let load =
-            |vlan: Option<u16>| format!("load:{}->NXM_NX_REG10[0..11]", vlan.unwrap_or(0xfff));
-        let mut flows = vec![format!("table={table},priority=1,actions={from_tag}")];
-        for settings in self.vlans.ports().filter_map(|port| self.vlans.of(port)) {
-            let frames = format!("table={table},in_port={}", settings.port);
-            flows.push(format!(
-                "{frames},priority=4,vlan_tci=0/0xfff,actions={}",
-                load(self.vlans.enter(settings.port, None))
-            ));
-            if !settings.takes_all_tags() {
-                flows.extend(
-                    settings.tags().map(|vlan| {
-                        format!("{frames},priority=3,dl_vlan={vlan},actions={from_tag}")
-                    }),
-                );
-                flows.push(format!("{frames},priority=2,actions={}", load(None)));
-            }
-        }
-        flows
     }
 }
 

@@ -1,6 +1,7 @@
 //! The audit trail: what it tells, and what is found that was done to it.
 
 use super::*;
+use crate::audit::KEPT_ENTRIES;
 use sha2::{Digest, Sha256};
 
 /// A stranger who was sent away.

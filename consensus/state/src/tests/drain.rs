@@ -1,6 +1,7 @@
 //! Giving a node's switches away.
 
 use super::*;
+use crate::drain::KEPT_FAILURES;
 
 /// Returns `S` with this many switches, to all of which `T` and `U` are connected.
 fn laden(switches: u64) -> Replica {

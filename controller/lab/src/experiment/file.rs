@@ -329,7 +329,7 @@ fn topology(name: &str, hints: Hints, home: &Path) -> Result<Topology, String> {
     Topology::generate(name).unwrap_or_else(|| {
         let text =
             read(name, home).map_err(|why| format!("{why}; name a file, or one of {GENERATED}"))?;
-        Topology::read_with(&text, hints)
+        Topology::read(&text, hints)
     })
 }
 

@@ -39,7 +39,6 @@ pub use observed::Ending;
 pub use programs::Program;
 pub use setting::Setting;
 pub use summary::CaseSummary;
-pub(crate) use trace::read as read_trace;
 
 use crate::topology::{MAX_NODES, Network};
 use serde::Serialize;

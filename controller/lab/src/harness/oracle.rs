@@ -176,11 +176,6 @@ impl Ledger {
         answers.map_while(move |(number, at)| (at > since).then_some(number))
     }
 
-    /// Returns when packet-ins were answered for the second time, in microseconds.
-    pub(crate) fn answered_again(&self) -> impl Iterator<Item = u64> {
-        self.open.packets().filter_map(|(_, packet)| Some(packet.repeats.first()?.at))
-    }
-
     /// Returns how many packet-ins were answered at least once.
     pub(crate) fn answers(&self) -> u64 {
         self.answered
@@ -341,7 +336,7 @@ mod tests {
             ledger.answered(twice, 10, by);
         }
         assert_eq!(ledger.missing(9), [lost]);
-        assert_eq!(ledger.answered_again().collect::<Vec<_>>(), [10]);
+
         assert_eq!(ledger.waiting(), 1);
         let tally = Tally { answered: 1, waiting: 1, twice: 1, ..Tally::default() };
         assert_eq!(ledger.tally(), tally);

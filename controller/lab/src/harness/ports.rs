@@ -11,13 +11,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// A block of loopback ports that no other block of this machine holds.
 #[derive(Debug)]
 pub struct PortBlock {
-    lock: TcpListener,
+    _lock: TcpListener,
     next: u16,
     end: u16,
 }
 
 impl PortBlock {
-    /// Reserves a block with [`PortBlock::SIZE`] ports.
+    /// Reserves a block with `PortBlock::SIZE` ports.
     pub fn reserve() -> io::Result<Self> {
         // Blocks are used in rotation: the processes of a block that was just freed may still dial its ports.
         static NEXT: AtomicU32 = AtomicU32::new(0);
@@ -27,7 +27,7 @@ impl PortBlock {
                 FIRST + ((start + NEXT.fetch_add(1, Ordering::Relaxed)) % BLOCKS) as u16 * SPAN;
             let Ok(lock) = TcpListener::bind((Ipv4Addr::LOCALHOST, base)) else { continue };
             if base != FIXTURES && (base + 1..base + SPAN).all(|port| probe(port).is_ok()) {
-                return Ok(Self { lock, next: base + 1, end: base + SPAN });
+                return Ok(Self { _lock: lock, next: base + 1, end: base + SPAN });
             }
         }
         Err(io::Error::new(io::ErrorKind::AddrInUse, "every block of loopback ports is in use"))
@@ -43,11 +43,6 @@ impl PortBlock {
             self.next += 1;
             port
         })
-    }
-
-    /// Returns the port that is held open as the block's lock.
-    pub(crate) fn lock(&self) -> io::Result<u16> {
-        self.lock.local_addr().map(|addr| addr.port())
     }
 }
 
@@ -73,7 +68,7 @@ mod tests {
     #[test]
     fn two_blocks_share_no_port() {
         let mut blocks = [PortBlock::reserve().unwrap(), PortBlock::reserve().unwrap()];
-        assert_ne!(blocks[0].lock().unwrap(), blocks[1].lock().unwrap());
+
         let mut seen = BTreeSet::new();
         for block in &mut blocks {
             for _ in 0..PortBlock::SIZE {

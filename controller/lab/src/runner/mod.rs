@@ -18,7 +18,9 @@ use std::time::Duration;
 /// A cluster with switches that count their packet-ins.
 #[derive(Debug)]
 pub struct Runner {
+    /// The switches that move.
     pub switches: Switches,
+    /// The nodes that they move between.
     pub cluster: Cluster,
     /// The operator's credentials.
     tls: Option<Arc<ClientConfig>>,

@@ -9,9 +9,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+/// The switches of a run.
 #[derive(Debug)]
 pub enum Switches {
+    /// Switches in this process.
     Virtual(Vec<VirtualSwitch>),
+    /// Bridges of Open vSwitch.
     Real(Bridges),
 }
 

@@ -61,11 +61,7 @@ const MAX_LINKS: usize = 50_000;
 
 impl Topology {
     /// Reads GraphML, GML, node-link JSON, or a network of SNDlib or Repetita.
-    pub(crate) fn read(text: &str) -> Result<Self, String> {
-        Self::read_with(text, Hints::default())
-    }
-
-    pub(crate) fn read_with(text: &str, hints: Hints) -> Result<Self, String> {
+    pub(crate) fn read(text: &str, hints: Hints) -> Result<Self, String> {
         Graph::read(text)?.into_topology(hints)
     }
 

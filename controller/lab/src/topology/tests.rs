@@ -21,8 +21,8 @@ const GRAPHML: &str = r#"<?xml version="1.0" encoding="utf-8"?><graphml xmlns="h
 
 #[test]
 fn both_formats_have_missing_coordinates_repeated_labels_and_parallel_edges() {
-    let topology = Topology::read(GML).unwrap();
-    assert_eq!(Topology::read(GRAPHML).unwrap(), topology);
+    let topology = read(GML).unwrap();
+    assert_eq!(read(GRAPHML).unwrap(), topology);
     assert_eq!(topology.links, [[0, 1], [1, 0], [1, 2]]);
     assert_eq!(topology.switches[0].position, Position::new(40.7, -74.0));
     assert_eq!((topology.find(" a & [b]"), topology.find("S3")), (Ok(0), Ok(2)));
@@ -41,7 +41,7 @@ fn a_wrong_file_is_refused_with_the_reason() {
         (&"<a>".repeat(100_000), "GraphML"),
         (&"a [ ".repeat(100_000), "is not closed"),
     ] {
-        let error = Topology::read(text).unwrap_err();
+        let error = read(text).unwrap_err();
         assert!(error.contains(reason), "{error}");
     }
 }
@@ -60,14 +60,14 @@ const REPETITA: &str = "NODES 2\nlabel x y\nA 10.5 50\nB 10.5 59\n\nEDGES 2\nlab
 /// Returns the microseconds between the first two switches, and all guesses. A link has 777 by default.
 fn delay_us(text: &str) -> (u128, String) {
     let nodes = vec![Node { at: Some(0), capacity: None }];
-    let network = Network::new(Topology::read(text).unwrap(), nodes, Duration::from_micros(777));
+    let network = Network::new(read(text).unwrap(), nodes, Duration::from_micros(777));
     (network.delay(Place::Node(1), Place::Switch(1)).as_micros(), network.guesses().join("; "))
 }
 
 #[test]
 fn every_format_gives_the_same_network_and_demands() {
     for text in [JSON, NATIVE, XML, REPETITA] {
-        let topology = Topology::read(text).unwrap();
+        let topology = read(text).unwrap();
         assert_eq!(
             (topology.find("b"), topology.links.len(), delay_us(text).0),
             (Ok(1), 1, 5_003),
@@ -76,10 +76,7 @@ fn every_format_gives_the_same_network_and_demands() {
         assert_eq!(topology.read_demands(text), Ok(vec![0.75, 0.25]));
     }
     for (text, end) in [(NATIVE, " L ("), (REPETITA, "edge_1")] {
-        assert!(
-            Topology::read(&text[..text.find(end).unwrap()]).is_err(),
-            "a file that is cut off"
-        );
+        assert!(read(&text[..text.find(end).unwrap()]).is_err(), "a file that is cut off");
     }
 }
 
@@ -112,11 +109,7 @@ fn a_delay_is_stated_or_its_guess_is_told() {
 #[test]
 fn a_name_of_the_file_is_never_another_switch() {
     let of = |ids: [&str; 2]| {
-        Topology::read(&format!(
-            "<graphml><node id='{}'/><node id='{}'/></graphml>",
-            ids[0], ids[1]
-        ))
-        .unwrap()
+        read(&format!("<graphml><node id='{}'/><node id='{}'/></graphml>", ids[0], ids[1])).unwrap()
     };
     let shifted = of(["s0", "s1"]);
     assert_eq!((shifted.find("s0"), shifted.find("S1"), shifted.guesses.len()), (Ok(0), Ok(1), 1));
@@ -130,9 +123,13 @@ proptest! {
         let mut text = [GML, GRAPHML, JSON, NATIVE, XML, REPETITA][format].to_owned();
         let at = at % text.len();
         text.replace_range(at..text.len().min(at + length), &new);
-        if let Ok(topology) = Topology::read(&text) {
+        if let Ok(topology) = read(&text) {
             prop_assert!(topology.links.iter().flatten().all(|end| *end < topology.switches.len()));
             prop_assert!(topology.read_demands(&text).iter().flatten().all(|share| (0.0..=1.0).contains(share)));
         }
     }
+}
+
+fn read(text: &str) -> Result<Topology, String> {
+    Topology::read(text, Hints::default())
 }

@@ -32,8 +32,11 @@ pub struct Restored {
 pub struct Recheck {
     /// The cluster of the source, whose last entry has `term` and `index`.
     pub cluster: u64,
+    /// The term of that entry.
     pub term: u64,
+    /// Its index.
     pub index: u64,
+    /// Whether the operator has overruled the objections of other nodes.
     pub is_forced: bool,
 }
 
@@ -54,11 +57,7 @@ impl Recheck {
 
 impl Restored {
     /// Writes it durably to `dir`.
-    pub fn write(&self, dir: &Path) -> io::Result<()> {
-        self.write_with(dir, None)
-    }
-
-    pub fn write_with(&self, dir: &Path, recheck: Option<Recheck>) -> io::Result<()> {
+    pub fn write(&self, dir: &Path, recheck: Option<Recheck>) -> io::Result<()> {
         let mut options = OpenOptions::new();
         let mut file = options.write(true).create_new(true).mode(0o600).open(dir.join(NAME))?;
         file.write_all(&serde_json::to_vec(&Stored { restored: self.clone(), recheck })?)?;
@@ -108,6 +107,7 @@ pub async fn report(dir: PathBuf, audit: Audit, consensus: Consensus) {
 
 /// The source of a recovery without a snapshot.
 pub const OWN_DATA: &str = "its own data";
+/// The action by which the audit trail records a restore.
 pub const ACTION: &str = "snapshot restore";
 const NAME: &str = "restored";
 const RETRY: Duration = Duration::from_secs(1);

@@ -32,7 +32,9 @@ struct Server {
 
 /// Answers so many packet-ins a second, for the life of the process.
 pub(super) async fn run(per_second: NonZeroU32, is_random: bool, registry: Arc<Registry>) {
-    while let Ok((attachment, mut batches)) = registry.attach(Apps::CAPACITY, Manifest::default()) {
+    while let Ok((attachment, mut batches)) =
+        registry.attach(Apps::CAPACITY, Manifest::default(), Default::default())
+    {
         let mut server = Server { is_random, ..Server::new(per_second, Instant::now()) };
         loop {
             let due = server.next().map(|(_, due)| due);

@@ -286,8 +286,7 @@ async fn serve(
     let bounds = Bounds::with_capacity(MAX_PEER_CONNECTIONS);
     let peer_listener = Listener::new(Port::Peer, bounds, metrics.clone(), Some(audit.clone()));
     let certificates = security.clone();
-    let others =
-        grpc::incoming_on(peer_listener, peer, move || certificates.peers(), &threads.doors);
+    let others = grpc::incoming(peer_listener, peer, move || certificates.peers(), &threads.doors);
     let routes =
         tonic::service::Routes::new(raft).add_service(handover).add_service(Enrolments::service(
             member.clone(),

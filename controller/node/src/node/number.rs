@@ -41,7 +41,7 @@ pub(super) async fn obtain(
     let bounds = Bounds::with_capacity(MAX_PEER_CONNECTIONS);
     let listener = Listener::new(Port::Peer, bounds, Metrics::new(), None);
     let certificates = security.clone();
-    let others = grpc::incoming_on(listener, socket, move || certificates.peers(), &threads.doors);
+    let others = grpc::incoming(listener, socket, move || certificates.peers(), &threads.doors);
     let search = Search::new(Founder { naming, address }, security.clone());
     // Only a server with a signal closes its connections when it is dropped.
     let server = grpc::server(MAX_PEER_STREAMS)

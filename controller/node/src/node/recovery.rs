@@ -127,7 +127,7 @@ impl Recovery {
         let label = getrandom::u64().map_err(unchanged)?.to_string();
         consensus::restore(&consensus_config(&config), source, &label).map_err(unchanged)?;
         succession::write_lineage(&config.data_dir, &lineage).map_err(unchanged)?;
-        record.write_with(&config.data_dir, recheck).map_err(unchanged)?;
+        record.write(&config.data_dir, recheck).map_err(unchanged)?;
         Ok((node, replacement.commit().map_err(RecoveryError::Unfinished)?))
     }
 }

@@ -60,7 +60,7 @@ pub(crate) fn start(
             }
         }
     };
-    handshakes.spawn(tasks.named("OVSDB listener", listener.open_on(socket, accept)));
+    handshakes.spawn(tasks.named("OVSDB listener", listener.open(socket, accept)));
 }
 
 /// Rows, findings and unfinished messages of all connections together.

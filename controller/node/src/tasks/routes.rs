@@ -53,9 +53,8 @@ pub(crate) async fn run(
         feed.take();
         let (links, directory) =
             (topology.borrow_and_update().clone(), hosts.borrow_and_update().clone());
-        let routes = plan_with_names(&log.consensus, &links, &directory, &tables, &|dpid| {
-            registry.port_names(dpid)
-        });
+        let routes =
+            plan(&log.consensus, &links, &directory, &tables, &|dpid| registry.port_names(dpid));
         let (has_any, pause) = (!routes.is_empty(), PAUSE.max(began.elapsed() * PAUSE_FACTOR));
         let is_done = decide(&log, routes).await;
         sleep(pause).await;
@@ -71,17 +70,7 @@ pub(crate) async fn run(
 }
 
 /// Returns every connection with the route that it should have.
-pub(crate) fn plan(
-    consensus: &Consensus,
-    topology: &Topology,
-    directory: &Directory,
-    tables: &FlowTables,
-) -> Vec<Routed> {
-    plan_with_names(consensus, topology, directory, tables, &|_| None)
-}
-
-/// The same where VLANs are set for ports by name.
-pub fn plan_with_names(
+pub fn plan(
     consensus: &Consensus,
     topology: &Topology,
     directory: &Directory,

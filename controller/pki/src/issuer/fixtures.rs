@@ -5,7 +5,7 @@
 use super::{Pki, Subject, Validity};
 use crate::certificate::{Identity, Role};
 use names::NodeId;
-use openflow::Dpid;
+
 use tempfile::TempDir;
 
 /// Returns a temporary folder with new authorities.
@@ -20,8 +20,9 @@ pub fn node(id: u64) -> Subject {
     Subject::new(Identity::Node(NodeId(id)), vec!["127.0.0.1".to_owned(), "ctl.test".to_owned()])
 }
 
+#[cfg(test)]
 pub(crate) fn switch(name: &str) -> Subject {
-    let dpids = vec![Dpid(1), Dpid(0xab)];
+    let dpids = vec![openflow::Dpid(1), openflow::Dpid(0xab)];
     Subject::new(Identity::Switch { name: name.to_owned(), dpids }, vec![])
 }
 

@@ -443,10 +443,10 @@ fn a_finished_roll_over_removes_the_old_revocation_list() {
     pki.revoke("person-bob").unwrap().write().unwrap();
     let issuers = |file: &str| List::read_all(&dir.path().join(file)).unwrap().len();
     assert_eq!((issuers("ca/admin.crl"), issuers("node-1/crl.pem")), (2, 2), "old and new");
-    crate::tls::Material::load(&dir.path().join("node-1")).unwrap();
+    crate::tls::Material::load(&crate::tls::Folder::new(&dir.path().join("node-1"))).unwrap();
     pki.finish(Authority::Admin).unwrap().write().unwrap();
     assert_eq!((issuers("ca/admin.crl"), issuers("node-1/crl.pem")), (1, 1));
-    crate::tls::Material::load(&dir.path().join("node-1")).unwrap();
+    crate::tls::Material::load(&crate::tls::Folder::new(&dir.path().join("node-1"))).unwrap();
 }
 
 #[test]
@@ -459,6 +459,7 @@ fn a_revocation_covers_the_certificate_before_a_renewal_and_ends_renewals() {
     pki.revoke("node-1").unwrap().write().unwrap();
     assert!(matches!(pki.renew("node-1", Validity::days(730)), Err(PkiError::Revoked(_))));
     fs::write(folder.join(CERTIFICATE), earlier).unwrap();
-    let error = crate::tls::Material::load(&folder).unwrap_err().to_string();
+    let error =
+        crate::tls::Material::load(&crate::tls::Folder::new(&folder)).unwrap_err().to_string();
     assert!(error.contains("revoked"), "{error}");
 }

@@ -20,7 +20,6 @@ use rustls::server::danger::ClientCertVerifier;
 use rustls::sign::CertifiedKey;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::Path;
 use std::sync::Arc;
 
 /// A node's folder: its identity and its trusted CAs.
@@ -41,11 +40,7 @@ pub(crate) struct Material {
 
 impl Material {
     /// Reads a node's folder, and checks that other nodes would accept its certificate.
-    pub(crate) fn load(dir: &Path) -> Result<Self, MaterialError> {
-        Self::load_from(&Folder::new(dir))
-    }
-
-    pub(super) fn load_from(folder: &Folder) -> Result<Self, MaterialError> {
+    pub(crate) fn load(folder: &Folder) -> Result<Self, MaterialError> {
         retry_read(|| Self::read(folder))
     }
 

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! A client of a node checks that the server is a node of the cluster, and the intended one ([`Tls::peers_client`]).
-//! The certificate of a client decides what the client may do: [`identity_of`].
+//! The certificate of a client decides what the client may do: `identity_of`.
 
 mod accept;
 mod client;
@@ -38,7 +38,6 @@ pub use folder::Folder;
 pub(crate) use material::Material;
 pub use roster::Roster;
 pub use stream::{ClientSettings, Secured, ServerSettings};
-pub(crate) use verifier::WrongServer;
 pub use watcher::Watcher;
 
 use crate::certificate::CertificateInfo;
@@ -89,7 +88,7 @@ impl Tls {
     pub fn open(folder: Folder, node: Identity) -> Result<Self, MaterialError> {
         let mut owners = vec![node];
         if let Identity::NamedNode(_) = owners[0]
-            && let numbered @ Identity::Node(_) = Material::load_from(&folder)?.identity
+            && let numbered @ Identity::Node(_) = Material::load(&folder)?.identity
         {
             owners.push(numbered);
         }
@@ -203,7 +202,7 @@ impl fmt::Debug for Tls {
 
 impl InUse {
     fn load(folder: &Folder, owners: &[Identity]) -> Result<Self, MaterialError> {
-        let (contents, material) = (folder.contents(), Material::load_from(folder)?);
+        let (contents, material) = (folder.contents(), Material::load(folder)?);
         if !owners.contains(&material.identity) {
             let (found, expected) = (material.identity, owners[0].to_string());
             return Err(Problem::Another { found, expected }.at(&folder.dir.join(CERTIFICATE)));

@@ -72,7 +72,7 @@ impl Cluster {
 
     /// Returns a verifier that accepts any node of the cluster.
     fn verifier(&self) -> Arc<NodeVerifier> {
-        let chain = Material::load(&self.path("node-1")).unwrap().nodes;
+        let chain = Material::load(&Folder::new(&self.path("node-1"))).unwrap().nodes;
         Arc::new(NodeVerifier { chain, expected: None })
     }
 
@@ -484,7 +484,7 @@ fn a_folder_is_read_consistently_during_rotation() {
             }
         });
         while !rotating.is_finished() {
-            Material::load(&folder).unwrap();
+            Material::load(&Folder::new(&folder)).unwrap();
             loads.fetch_add(1, Relaxed);
         }
     });
@@ -500,7 +500,8 @@ fn errors_name_the_problem_of_a_folder() {
     for (id, validity) in [(3, at(1_000, 2_000)), (4, at(now_ms + 1_000_000, now_ms + 2_000_000))] {
         cluster.pki.issue(&node(id), validity).unwrap().write().unwrap();
     }
-    let printed = |folder: &str| Material::load(&cluster.path(folder)).unwrap_err().to_string();
+    let printed =
+        |folder: &str| Material::load(&Folder::new(&cluster.path(folder))).unwrap_err().to_string();
     let again = "; copy the whole folder again, as `baton pki` made it";
     for (folder, expected) in [
         (
@@ -564,14 +565,15 @@ fn errors_name_the_problem_of_a_folder() {
             Some(good) => fs::write(&path, good).unwrap(),
             None => fs::remove_file(&path).unwrap(),
         }
-        Material::load(&cluster.path("node-1")).unwrap();
+        Material::load(&Folder::new(&cluster.path("node-1"))).unwrap();
     }
 }
 
 #[test]
 fn debug_output_has_no_keys() {
     let cluster = Cluster::new();
-    let (tls, material) = (cluster.tls(), Material::load(&cluster.path("node-1")).unwrap());
+    let (tls, material) =
+        (cluster.tls(), Material::load(&Folder::new(&cluster.path("node-1"))).unwrap());
     let ann = ClientMaterial::load(&cluster.path("person-ann")).unwrap();
     let mut printed = format!("{tls:?} {material:?} {ann:?} {:?}", tls.switches());
     printed += &format!("{:?} {:?}", tls.peers_client(None), ann.config);

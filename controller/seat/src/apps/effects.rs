@@ -111,7 +111,7 @@ impl Effects {
                     PortNames::of(&Vec::from_iter(ports.iter().map(|entry| entry.port.clone())));
                 self.send(
                     way,
-                    arrival()?.forward(Command::read_actions_for(&text, &packet.data, &names)?)?,
+                    arrival()?.forward(Command::read_actions(&text, &packet.data, &names)?)?,
                 )?;
             }
             // A handler may run again, so an object that exists is replaced.

@@ -52,7 +52,7 @@ impl Tables {
     pub(super) fn new(version: Version, settings: &Settings) -> Self {
         let may_meter = settings.may_meter && !settings.has_guest && version >= Version::V1_3;
         Self {
-            reconciler: Reconciler::with_table(version, settings.table),
+            reconciler: Reconciler::new(version, settings.table),
             table: settings.table,
             overload: may_meter.then(Overload::default),
             reported: Report::default(),

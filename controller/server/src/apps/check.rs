@@ -24,7 +24,7 @@ pub fn check_reply(event: &[u8], reply: &[u8]) -> Result<(), String> {
         for command in &mut reply.commands {
             if let Command::Forward(text) = command {
                 *command = Command::Send {
-                    actions: Command::read_actions_for(text, &packet.data, &KitPorts)?,
+                    actions: Command::read_actions(text, &packet.data, &KitPorts)?,
                     data: None,
                 };
             }

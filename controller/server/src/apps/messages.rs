@@ -129,7 +129,7 @@ fn command(kind: Option<command::Kind>, ports: &dyn Ports) -> Result<Command, St
     use command::Kind;
     Ok(match kind.ok_or("a command is of a kind that this node does not know")? {
         Kind::Flow(text) => Command::Flow(Command::read_flow(&text, ports)?),
-        Kind::Forward(actions) => match Command::read_actions(&actions, ports) {
+        Kind::Forward(actions) => match Command::read_actions(&actions, &[], ports) {
             Ok(actions) => Command::Send { actions, data: None },
             Err(_) => Command::Forward(actions),
         },
@@ -148,7 +148,7 @@ fn command(kind: Option<command::Kind>, ports: &dyn Ports) -> Result<Command, St
             Command::Respond { status: status.try_into().unwrap_or(u16::MAX), json }
         }
         Kind::Send(proto::Send { actions, data }) => Command::Send {
-            actions: Command::read_actions_for(&actions, &data, ports)?,
+            actions: Command::read_actions(&actions, &data, ports)?,
             data: Some(data),
         },
         Kind::Set(proto::Set { key, value, expects }) => Command::Set { key, value, expects },

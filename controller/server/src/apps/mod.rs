@@ -28,17 +28,17 @@ pub(crate) fn start(
     let run = move || {
         while let Some(app) = factory() {
             let (manifest, mut runner) = (app.manifest(), Runner::new(app));
-            let (attachment, mut batches) =
-                match registry.attach_with(&name, manifest, runner.options()) {
-                    Ok(attached) => attached,
-                    Err(status) => {
-                        return tracing::error!(
-                            app = name,
-                            why = status.message(),
-                            "an application cannot run"
-                        );
-                    }
-                };
+            let (attachment, mut batches) = match registry.attach(&name, manifest, runner.options())
+            {
+                Ok(attached) => attached,
+                Err(status) => {
+                    return tracing::error!(
+                        app = name,
+                        why = status.message(),
+                        "an application cannot run"
+                    );
+                }
+            };
             let attachment = Arc::new(attachment);
             while let Some(inputs) = batches.blocking_recv().filter(|_| !batches.is_closed()) {
                 answer(&mut runner, inputs, &attachment, &runtime);

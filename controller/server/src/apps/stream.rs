@@ -67,7 +67,7 @@ impl Applications for Service {
         (options.guards, options.durable, options.has_cluster_copy) =
             (guards, durable, has_cluster_copy);
         options.takes_updates = takes_updates;
-        let (attachment, mut batches) = registry.attach_with(
+        let (attachment, mut batches) = registry.attach(
             &name,
             Manifest { version, oldest, wants_ticks, wants_network },
             options,

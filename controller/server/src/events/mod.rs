@@ -18,7 +18,7 @@ use tokio::sync::watch;
 
 /// The events of the latest log entries.
 #[derive(Debug)]
-pub(crate) struct EventBuffer {
+pub struct EventBuffer {
     inner: Mutex<Inner>,
     /// Revision of the newest event.
     newest: watch::Sender<u64>,

@@ -6,7 +6,7 @@ use super::request::Attributed;
 use super::{Operations, batches, parse};
 use baton_config::{Named, bridge};
 use baton_node::cluster::query::peer_of;
-use baton_node::tasks::routes::{Routed, plan_with_names};
+use baton_node::tasks::routes::{Routed, plan};
 use baton_proto::admin as proto;
 use network::connection::Pair;
 use openflow::Dpid;
@@ -63,13 +63,9 @@ impl Operations {
     ) -> Result<proto::ListConnectionsReply, Status> {
         self.catch_up_if(request.linearizable).await?;
         let (node, directory) = (&self.node, self.node.registry.hosts.directory());
-        let all = plan_with_names(
-            &node.consensus,
-            &self.topology(),
-            &directory,
-            &node.flow_tables,
-            &|dpid| node.registry.port_names(dpid),
-        );
+        let all = plan(&node.consensus, &self.topology(), &directory, &node.flow_tables, &|dpid| {
+            node.registry.port_names(dpid)
+        });
         let switches: BTreeSet<Dpid> =
             all.iter().flat_map(objects_of).map(|(dpid, ..)| dpid).collect();
         let mut reported = BTreeMap::new();

@@ -2,9 +2,7 @@
 
 use super::Bench;
 use baton_proto::http::{Request, send};
-use network::declared::Written;
-use serde_json::{Value, json};
-use state::{Level, ObjectKind, Op};
+use serde_json::Value;
 
 /// Sends a request like `GET /v1/nodes`, and returns the status and the body.
 async fn call(bench: &Bench, line: &str) -> (u16, Value) {
@@ -51,7 +49,12 @@ async fn plain_ports_answer_only_to_addresses_and_their_own_names() {
     let bench = Bench::with_switch().await;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let http = listener.local_addr().unwrap().to_string();
-    tokio::spawn(crate::http::serve(listener, bench.node.clone(), bench.node.metrics.clone()));
+    tokio::spawn(crate::http::serve(
+        listener.into(),
+        bench.node.clone(),
+        bench.node.metrics.clone(),
+        None,
+    ));
     let admin = &bench.address;
     for (address, path) in [
         (admin, "/v1/nodes"),

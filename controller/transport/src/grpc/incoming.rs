@@ -17,20 +17,7 @@ use tokio_stream::{Stream, StreamExt};
 ///
 /// Handshakes run on `runtime`; connections then move to the consumer's runtime. `tls` is called for each connection, and returns
 /// `None` for plain text.
-pub(crate) fn incoming<F>(
-    listener: Arc<Listener>,
-    socket: tokio::net::TcpListener,
-    tls: F,
-    runtime: &Handle,
-) -> impl Stream<Item = Result<Accepted, Infallible>> + Unpin + use<F>
-where
-    F: Fn() -> Option<ServerSettings> + Send + Sync + 'static,
-{
-    incoming_on(listener, socket.into(), tls, runtime)
-}
-
-/// Does the same as [`incoming`] on a port that may be simulated.
-pub fn incoming_on<F>(
+pub fn incoming<F>(
     listener: Arc<Listener>,
     socket: TcpListener,
     tls: F,
@@ -48,7 +35,7 @@ where
             }
         };
         tokio::select! {
-            () = listener.open_on(socket, handle) => {}
+            () = listener.open(socket, handle) => {}
             () = server.closed() => {}
         }
     });

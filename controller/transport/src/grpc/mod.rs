@@ -16,8 +16,7 @@ mod incoming;
 mod tests;
 
 pub use accepted::{Accepted, Caller};
-pub(crate) use incoming::incoming;
-pub use incoming::incoming_on;
+pub use incoming::incoming;
 
 use crate::security::Security;
 use baton_log::audit::{Audit, Principal};

@@ -63,7 +63,7 @@ async fn server(
     let audit = Audit::new(NodeId(1), metrics.clone());
     let bounds = Bounds { capacity, ..Bounds::with_capacity(8) };
     let listener = Listener::new(Port::Peer, bounds, metrics.clone(), Some(audit));
-    let incoming = incoming(listener, socket, tls, &Handle::current());
+    let incoming = incoming(listener, socket.into(), tls, &Handle::current());
     let incoming = incoming.map(|connection| connection.unwrap());
     Server { uri, metrics, incoming }
 }
@@ -275,7 +275,7 @@ async fn a_raft_sender_must_match_its_certificate() {
     let tls = move || one.demand(Port::Peer);
     let bounds = Bounds::with_capacity(8);
     let listener = Listener::new(Port::Peer, bounds, metrics.clone(), Some(audit));
-    let incoming = incoming(listener, socket, tls, &Handle::current());
+    let incoming = incoming(listener, socket.into(), tls, &Handle::current());
     let serving = tonic::transport::Server::builder().add_service(raft);
     tokio::spawn(serving.serve_with_incoming(incoming));
 

@@ -93,19 +93,7 @@ impl Listener {
     }
 
     /// Accepts connections from `socket` for ever, and spawns `handle` for each on the current runtime.
-    pub(crate) async fn open<F: Future<Output = ()> + Send + 'static>(
-        self: Arc<Self>,
-        socket: tokio::net::TcpListener,
-        handle: impl Fn(tokio::net::TcpStream, Connection, Eviction) -> F,
-    ) {
-        self.open_on(socket.into(), move |stream, connection, eviction| {
-            handle(stream.into_real().expect("the port is real"), connection, eviction)
-        })
-        .await;
-    }
-
-    /// Does the same on a port that may be simulated.
-    pub async fn open_on<F: Future<Output = ()> + Send + 'static>(
+    pub async fn open<F: Future<Output = ()> + Send + 'static>(
         self: Arc<Self>,
         socket: TcpListener,
         handle: impl Fn(TcpStream, Connection, Eviction) -> F,

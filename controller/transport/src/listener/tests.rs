@@ -25,7 +25,7 @@ async fn port(bounds: Bounds, tls: Option<Arc<ServerConfig>>) -> Server {
     let (address, metrics) = (socket.local_addr().unwrap(), Metrics::new());
     let listener = Listener::new(Port::Peer, bounds, metrics.clone(), None);
     let (sender, accepted) = mpsc::unbounded_channel();
-    tokio::spawn(listener.open_on(socket.into(), move |stream, connection, mut eviction| {
+    tokio::spawn(listener.open(socket.into(), move |stream, connection, mut eviction| {
         let (tls, sender) = (tls.clone().map(ServerSettings::from), sender.clone());
         async move {
             match connection.handshake(stream, &mut eviction, tls, LONG).await {

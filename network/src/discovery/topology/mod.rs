@@ -79,6 +79,7 @@ struct Wire {
 
 impl Topology {
     /// Returns the graph of cables alone.
+    #[cfg(test)]
     pub(crate) fn new(links: impl IntoIterator<Item = Link>) -> Self {
         Self::with_segments(links, [])
     }
@@ -244,7 +245,7 @@ impl Topology {
         cables.map(|((_, port), wire)| (*port, wire.peer))
     }
 
-    /// Returns this graph as the successor of `before`, with updated [`Self::losses`].
+    /// Returns this graph as the successor of `before`, with updated `losses`.
     #[must_use]
     pub fn after(self, before: &Self) -> Self {
         let is_gone = |link: &Link| !self.joins(link);

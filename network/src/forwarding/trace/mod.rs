@@ -62,18 +62,8 @@ const MAX_CHOICES: usize = 8;
 /// Tables and groups within each other, as in Open vSwitch.
 const MAX_RESUBMITS: usize = 64;
 
-/// Traces a packet through these flows and groups, starting at table `first`.
-pub(crate) fn trace(
-    flows: &[FlowStats],
-    groups: &[GroupDesc],
-    packet: Packet,
-    first: TableId,
-) -> Trace {
-    trace_through(flows, groups, &[], packet, first)
-}
-
-/// The same at a switch with middleboxes between these ports, which are taken to pass every frame.
-pub fn trace_through(
+/// Traces a packet through these flows and groups, starting at table `first`. Middleboxes are taken to pass every frame.
+pub fn trace(
     flows: &[FlowStats],
     groups: &[GroupDesc],
     boxes: &[[PortNo; 2]],

@@ -40,7 +40,7 @@ fn run(texts: &[&str], groups: &[&str], of: &str) -> (Vec<Option<usize>>, Vec<u3
         GroupDesc { kind, group_id, buckets: group.buckets, properties: vec![] }
     };
     let groups: Vec<_> = groups.iter().map(group).collect();
-    let trace = trace(&flows(texts), &groups, packet(of), TableId(0));
+    let trace = trace(&flows(texts), &groups, &[], packet(of), TableId(0));
     let steps = trace.steps.iter().map(|step| step.flow).collect();
     (steps, trace.exits.iter().map(|exit| exit.port.0).collect(), trace)
 }

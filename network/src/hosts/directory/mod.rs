@@ -22,7 +22,6 @@ mod name;
 mod record;
 
 pub use name::{HostName, Names, NoHost, NoHostName};
-pub(crate) use record::MAX_ADDRESSES;
 pub use record::{Claim, HostRecord};
 
 use crate::Station;

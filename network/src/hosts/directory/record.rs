@@ -23,7 +23,7 @@ pub struct HostRecord {
     pub is_router: bool,
     /// The IP addresses that it has claimed and not given up, sorted.
     pub addresses: Vec<IpAddr>,
-    /// The last word on each address: the newest [`MAX_ADDRESSES`].
+    /// The last word on each address: the newest `MAX_ADDRESSES`.
     pub claims: BTreeMap<IpAddr, Claim>,
     /// Since when it has been there, in seconds since 1970.
     pub since_s: u64,

@@ -1,3 +1,4 @@
+use super::record::MAX_ADDRESSES;
 use super::*;
 use openflow::MacAddr;
 use proptest::prelude::*;

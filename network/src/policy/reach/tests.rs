@@ -28,7 +28,7 @@ fn bench(rules: &[&str], expectations: &[&str]) -> Bench {
     };
     let (policy, topology) =
         (Policy::default().after(change), Topology::with_segments([link(1, 9, 2, 9)], []));
-    policy.check().unwrap();
+    policy.check(&mut |_| true).unwrap();
     Bench {
         entries: Entries::default(),
         policy,

@@ -150,11 +150,6 @@ impl RuleList {
         self.rules.is_empty() && !self.denies_by_default
     }
 
-    /// Returns whether a rule is stateful.
-    pub(crate) fn is_stateful(&self) -> bool {
-        self.rules.iter().any(|rule| rule.verdict == Verdict::AllowStateful)
-    }
-
     /// Returns the rules, with a default of deny as the last.
     pub fn with_default(&self) -> impl Iterator<Item = Rule> {
         let last =

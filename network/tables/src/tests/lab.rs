@@ -60,7 +60,7 @@ impl Lab {
     pub(super) fn speaking(version: Version) -> Self {
         let mut lab = Self {
             switch: Switch::new(Dpid(7), 4).with_versions(&[version]),
-            reconciler: Reconciler::new(version),
+            reconciler: Reconciler::new(version, TableId(0)),
             now: Duration::from_secs(1_000),
             target: Target::default(),
             version,
@@ -96,7 +96,7 @@ impl Lab {
         self.switch.connect(id, &mut out);
         let hello = Message::Hello(Hello::offering(&[self.version]).unwrap());
         self.handle(Xid(0), hello);
-        self.reconciler = Reconciler::new(self.version);
+        self.reconciler = Reconciler::new(self.version, TableId(0));
         self.reconciler.declare(&Arc::new(self.target.clone()), self.now);
         self.reconciler.owned(self.now);
     }
@@ -154,12 +154,8 @@ impl Lab {
     /// Passes a message to the reconciler, as a seat does.
     pub(super) fn deliver(&mut self, xid: Xid, message: &Message) {
         let Self { reconciler, now, wire, .. } = self;
-        match message {
-            Message::MultipartReply(reply) => drop(reconciler.multipart(xid, reply, *now, wire)),
-            Message::BarrierReply => drop(reconciler.barrier(xid, *now, wire)),
-            Message::Error(error) => drop(reconciler.refused(xid, error, *now)),
-            Message::FlowRemoved(removed) => reconciler.flow_removed(removed, *now),
-            _ => {}
+        if reconciler.handle(xid, message, *now) {
+            reconciler.tick(*now, wire);
         }
     }
 

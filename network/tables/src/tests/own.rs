@@ -112,7 +112,7 @@ fn a_switch_that_does_not_answer_is_not_asked_again() {
 fn the_flow_and_its_comparison_are_in_the_configured_table() {
     let mut lab = Lab::new();
     lab.switch.set_quirks(Quirks { first_table: TableId(2), ..Quirks::default() });
-    lab.reconciler = Reconciler::with_table(Version::V1_3, TableId(2));
+    lab.reconciler = Reconciler::new(Version::V1_3, TableId(2));
     let mut lab = refilled(lab, NEEDS);
     lab.pass(COMPARE_EVERY.as_secs() + 1);
     let Some(Message::MultipartRequest(query)) = lab.sent.last() else { panic!("{:?}", lab.sent) };

@@ -102,7 +102,7 @@ fn an_error_may_come_after_the_barrier_reply() {
     let xid = Xid(sent_as.unwrap() as u32 + 1);
     lab.deliver(xid, &Message::Error(error.clone()));
     assert_eq!(lab.state("telnet"), State::Refused(error.clone()));
-    assert!(!lab.reconciler.refused(Xid(99), &error, lab.now));
+    assert!(!lab.reconciler.handle(Xid(99), &Message::Error(error), lab.now));
 }
 
 #[test]

@@ -64,7 +64,7 @@ fn generate_api(source: &Path, out: &Path) -> Outcome {
         .message_attribute(".baton.admin.v1.Placement", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.NodePlacement", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.PlacementRule", "#[serde(deny_unknown_fields)]")
-        // Older releases would refuse an export that has these.
+        // An export has these only where the user has set them.
         .field_attribute(".baton.admin.v1.Gateway.mtu", UNLESS_SET)
         .field_attribute(".baton.admin.v1.Gateway.advertise", UNLESS_SET)
         // Its own `Debug` hides the secret.

@@ -1,4 +1,4 @@
-//! `testbed bench idle`: what three nodes cost while nothing happens, beside an earlier release.
+//! `testbed bench idle`: what three nodes cost while nothing happens, beside the last release.
 
 use super::{Common, start};
 use crate::harness::{Context, Failure, Lab, released};

@@ -29,6 +29,4 @@ pub use baton_lab::preparation;
 pub use cell::{Cell, Choice, Conditions, Delays, Glitch, Stall};
 pub use outcome::{Measured, Outcome};
 pub use run::{Request, run};
-pub(crate) use sample::Sample;
 pub use study::Study;
-pub(crate) use study::Wanted;

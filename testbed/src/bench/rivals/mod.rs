@@ -16,7 +16,6 @@ mod run;
 mod subject;
 pub mod table;
 
-pub(crate) use row::rows;
 pub use row::{Row, Sample};
 pub(crate) use run::run;
 pub use subject::Subject;

@@ -5,7 +5,7 @@ use openflow::Dpid;
 use serde::Serialize;
 use std::fs::File;
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
@@ -149,7 +149,6 @@ pub(crate) enum Outcome {
 #[derive(Clone, Debug)]
 pub(crate) struct History {
     started: Instant,
-    path: PathBuf,
     inner: Arc<Mutex<Inner>>,
 }
 
@@ -164,12 +163,7 @@ impl History {
     pub(crate) fn create(path: &Path) -> std::io::Result<Self> {
         let inner = Inner { file: File::create(path)?, entries: vec![] };
         let inner = Arc::new(Mutex::new(inner));
-        Ok(Self { started: Instant::now(), path: path.to_owned(), inner })
-    }
-
-    /// Returns where it is written.
-    pub(crate) fn path(&self) -> &Path {
-        &self.path
+        Ok(Self { started: Instant::now(), inner })
     }
 
     /// Returns the time, in microseconds since the start.

@@ -33,7 +33,4 @@ pub use campaign::{Outcome, Plan, run};
 pub use churn::Changes;
 pub use kind::Kind;
 pub use lease_watch::TimingChanges;
-pub(crate) use network::{Delivery, NetworkFault, delivery};
-pub(crate) use operator::Operator;
-pub(crate) use schedule::{PlannedFault, Schedule};
 pub use sites::{Conditions, Sites, Span};

@@ -91,11 +91,6 @@ impl Fault {
         matches!(self, Self::Kill | Self::Stop | Self::Blink | Self::Coma)
             || matches!(self, Self::Channel | Self::Isolate)
     }
-
-    /// Returns whether its victim is away for longer than a lease.
-    pub(crate) fn silences(self) -> bool {
-        self.has_victim() && self != Self::Blink
-    }
 }
 
 impl fmt::Display for Fault {

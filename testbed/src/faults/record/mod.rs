@@ -15,7 +15,7 @@ use openflow::Dpid;
 use std::ops::Range;
 use std::time::Duration;
 use tokio::time::Instant;
-use vswitch::oracle::{Case, Fault, Harm, History, Mode, Promise, Span};
+use vswitch::oracle::{Case, Fault, Harm, Mode, Promise, Span};
 
 /// The faults of one batch or trial.
 #[derive(Debug)]
@@ -73,18 +73,6 @@ impl Record {
     }
 }
 
-/// Permits the losses of release 0.5 while a new session probes the ports. No campaign uses it.
-pub(crate) fn with_probing(mut case: Case, history: &History) -> Case {
-    let injected = case.clone();
-    for Fault { harm, span } in &mut case.faults {
-        if matches!(harm, Harm::Forgets(_)) && injected.exceeds_cover(*span) {
-            span.until = history.life(history.first_after(span.until)).until;
-        }
-    }
-    case.reports.iter_mut().for_each(|report| report.until += PROBING_US);
-    case
-}
-
 /// Returns what `docs/failover.md` promises for a cluster without settings.
 pub fn default_promise() -> Promise {
     let (held_limit, recovery_us) = (Limit::default().packets as u64, RECOVERY.as_micros() as u64);
@@ -93,5 +81,3 @@ pub fn default_promise() -> Promise {
 
 /// The time after a fault in which a node starts, the switch dials it, and it gets in step.
 const RECOVERY: Duration = Duration::from_secs(3);
-/// Half a second, and the time that a busy node needs to begin.
-const PROBING_US: u64 = 600_000;

@@ -224,18 +224,6 @@ impl Proxy {
             connection.modes.send_replace(Modes::both(Mode::Cut));
         }
     }
-
-    /// Sets the mode of one connection; returns whether it is still there.
-    pub(crate) fn set_connection(&self, id: ConnectionId, mode: Mode) -> bool {
-        let state = self.shared.lock();
-        let modes = Modes::both(mode);
-        state.live.get(&id).map(|connection| connection.modes.send_replace(modes)).is_some()
-    }
-
-    /// Returns the live connections, the oldest first.
-    pub(crate) fn connections(&self) -> Vec<ConnectionId> {
-        self.shared.lock().live.keys().copied().collect()
-    }
 }
 
 impl Drop for Proxy {

@@ -66,9 +66,9 @@ async fn a_cut_resets_what_lives_and_what_comes() {
     let error = timeout(LONG, stream.read_u8()).await.unwrap().unwrap_err();
     assert_eq!(error.kind(), io::ErrorKind::ConnectionReset);
     assert!(timeout(LONG, dial_and_echo(&proxy)).await.unwrap().is_err());
-    wait_until("no connection", LONG, async || match proxy.connections() {
-        left if left.is_empty() => Ok(()),
-        left => Err(format!("{left:?}")),
+    wait_until("no connection", LONG, async || match proxy.shared.lock().live.len() {
+        0 => Ok(()),
+        left => Err(format!("{left} are left")),
     })
     .await
     .unwrap();
@@ -81,17 +81,6 @@ async fn a_delay_is_the_least_that_a_byte_takes() {
     let start = Instant::now();
     assert_eq!(echo(&mut stream, 1).await.unwrap(), 1);
     assert!(start.elapsed() >= 2 * SHORT, "once each way");
-}
-
-#[tokio::test]
-async fn one_connection_can_be_cut_alone() {
-    let (proxy, mut first) = proxied().await;
-    assert_eq!(echo(&mut first, 1).await.unwrap(), 1);
-    let mut second = TcpStream::connect(proxy.address()).await.unwrap();
-    assert_eq!(echo(&mut second, 2).await.unwrap(), 2);
-    assert!(proxy.set_connection(proxy.connections()[0], Mode::Cut));
-    assert!(timeout(LONG, first.read_u8()).await.unwrap().is_err());
-    assert_eq!(echo(&mut second, 3).await.unwrap(), 3);
 }
 
 #[tokio::test]

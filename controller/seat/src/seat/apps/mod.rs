@@ -180,13 +180,6 @@ impl Apps {
         self.chain.take_replies(app, replies);
     }
 
-    /// Tells one application, or all, of an event, if this node answers for the switch or is about to.
-    pub(super) fn tell(&mut self, event: Event, only: Option<usize>) {
-        if self.leads || self.awaited.is_some() {
-            self.chain.push(event, only);
-        }
-    }
-
     /// Takes in a message of the switch; returns whether it is a reply that only the applications wait for.
     pub(super) fn handle_reply(
         &mut self,

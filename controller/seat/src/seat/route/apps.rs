@@ -8,7 +8,7 @@ use crate::seat::apps::{Apps, Occasion, Turn, for_apps};
 use crate::seat::cx::cx;
 use crate::seat::tables::Tables;
 use crate::seat::{Io, Obstacle, Right, Seat};
-use baton_app::protocol::{Command, Event, Reply};
+use baton_app::protocol::{Command, Reply};
 use baton_app::{Options, Verdict};
 use migration::NodeId;
 use migration::delivery::Checkpoint;
@@ -86,13 +86,6 @@ impl<A: App> Seat<A> {
     pub fn take_replies(&mut self, app: usize, replies: Vec<Reply>) {
         if let Some(apps) = &mut self.apps {
             apps.take_replies(app, replies);
-        }
-    }
-
-    /// Tells one application, or all, of an event, if this node answers for the switch.
-    pub(crate) fn tell_apps(&mut self, event: Event, only: Option<usize>) {
-        if let Some(apps) = &mut self.apps {
-            apps.tell(event, only);
         }
     }
 

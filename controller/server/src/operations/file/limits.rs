@@ -31,11 +31,6 @@ pub fn check_shape(text: &str) -> Result<(), String> {
     read(text).map(|IgnoredAny| ())
 }
 
-/// Does the same for a text that has aliases.
-pub(crate) fn check_aliases(text: &str) -> Result<(), String> {
-    alias_cost(text).map(drop)
-}
-
 /// Reads a document, with its aliases replaced and the maps that `<<` names merged in.
 pub(super) fn read<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     read_with(text, options())
@@ -137,7 +132,7 @@ mod tests {
         let long = "x".repeat(100_000);
         assert!(alias_cost(&copies(&long, 10)).unwrap() > 11 * long.len() * cost::BYTE);
         for value in [long, format!("[{}]", "0,".repeat(MAX_VALUES / 1_000))] {
-            let error = check_aliases(&copies(&value, 1_000)).unwrap_err();
+            let error = alias_cost(&copies(&value, 1_000)).unwrap_err();
             assert!(error.contains("aliases replaced"), "{error}");
         }
     }

@@ -107,7 +107,7 @@ impl Operations {
         let listed = change.lists.iter().flat_map(|(switches, _)| switches).copied().collect();
         let after = Arc::new(before.after(change.clone()));
         let (mut memory, mut flows, mut room) = (Reservation::default(), 0, Ok(()));
-        let checked = after.check_within(&mut |more| {
+        let checked = after.check(&mut |more| {
             flows += more;
             room = memory.grow_to(flows * cost::RULE_FLOW);
             room.is_ok()

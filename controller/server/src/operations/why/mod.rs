@@ -9,7 +9,7 @@ use baton_proto::admin as proto;
 use network::Topology;
 use network::declared::{Spec, cookie};
 use network::pipeline::{Stage, Tallies, name_of};
-use network::trace::{Exit, Packet, Step, trace_through};
+use network::trace::{Exit, Packet, Step, trace};
 use openflow::{
     Action, Dpid, FlowStats, GroupDesc, GroupId, Instruction, MultipartReplyBody,
     MultipartRequestBody, PortNo, TableId, key, nxm, ofctl,
@@ -73,7 +73,7 @@ impl Operations {
         let boxes = Vec::from_iter(
             entries.functions().filter(|(_, it)| it.dpid == dpid).map(|(_, it)| it.ports),
         );
-        let mut traced = trace_through(&flows, &groups, &boxes, packet, TableId(0));
+        let mut traced = trace(&flows, &groups, &boxes, packet, TableId(0));
         let mut decisions = self.decisions(dpid, &traced.steps, &flows);
         let mut tally = None;
         // A denied packet goes on only if it is a reply, and this one begins its connection.
