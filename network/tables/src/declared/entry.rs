@@ -9,7 +9,7 @@
 //!      └── there, with another content ───────────┴───────────────────────<───────────────────────┘
 //! ```
 //!
-//! The form that the switch reports after accepting an object is remembered as correct, and is not repaired again.
+//! The form that the switch reports after accepting an object twice is remembered as correct, and is not repaired again.
 
 use super::normal::Form;
 use super::removals::Trace;
@@ -49,7 +49,7 @@ pub(super) struct Entry {
     reported: Option<Form>,
     /// What the switch had instead when it was sent last.
     before: Option<Form>,
-    /// Whether it was resent because the switch still reported the previous form.
+    /// Whether it was resent because the switch reported another form.
     resent: bool,
     /// The last query sent before this changed; its reply is stale for this object.
     changed_in: u32,
@@ -358,12 +358,15 @@ impl Entry {
         }
         match self.stage {
             Stage::Due | Stage::Sent => return false,
-            Stage::Unverified if self.before != Some(form) || self.resent => {
+            Stage::Unverified if self.resent => {
                 self.reported = Some(form);
                 self.settle(now);
             }
-            // The form is unchanged: the switch ignored the change, or reports both forms alike.
-            Stage::Unverified => (self.stage, self.resent) = (Stage::Due, true),
+            // The switch may have ignored the change, or another program may have changed the object since.
+            Stage::Unverified => {
+                (self.stage, self.resent) = (Stage::Due, true);
+                self.before.get_or_insert(form);
+            }
             Stage::Unseen | Stage::Missing | Stage::Settled => {
                 self.before = Some(form);
                 if self.not_before > now {

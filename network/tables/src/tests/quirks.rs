@@ -49,7 +49,7 @@ fn a_rewritten_flow_is_accepted_and_a_later_change_is_repaired() {
     lab.reported = |message| rewrite_stats(message, |flow| flow.hard_timeout += 9);
     lab.declare_flows([telnet()]);
     lab.pass(100);
-    assert_eq!((lab.state("telnet"), lab.changes_and_queries().0), (State::Rewritten, 1));
+    assert_eq!((lab.state("telnet"), lab.changes_and_queries().0), (State::Rewritten, 2));
     lab.send_foreign([Message::FlowMod(FlowMod::modify())]);
     lab.pass(100);
     assert_eq!((lab.state("telnet"), lab.changes_and_queries().0), (State::Rewritten, 1));
@@ -57,6 +57,20 @@ fn a_rewritten_flow_is_accepted_and_a_later_change_is_repaired() {
     lab.change_owner();
     lab.pass(100);
     assert_eq!((lab.state("telnet"), lab.changes_and_queries().0), (State::Rewritten, 2));
+}
+
+#[test]
+fn a_foreign_change_just_after_a_write_is_not_taken_for_the_switchs_form() {
+    for messages in 0..12 {
+        let mut lab = Lab::new();
+        lab.declare_flows([telnet()]);
+        lab.tick();
+        (0..messages).for_each(|_| _ = lab.exchange());
+        let elsewhere = FlowMod::modify().with_actions([Action::output(PortNo(7))]);
+        lab.send_foreign([Message::FlowMod(elsewhere)]);
+        lab.pass(100);
+        assert!(lab.flows()[0].ends_with("-> 2"), "after {messages}: {:?}", lab.flows());
+    }
 }
 
 #[test]
