@@ -262,8 +262,10 @@ impl Config {
         check: Check,
     ) -> Result<(File, Self), ConfigError> {
         let text = &text::tidy(text);
-        let mut table: toml::Table =
-            text.parse().map_err(|error| mistakes::syntax_error(text, &error).at(origin))?;
+        let mut table: toml::Table = text.parse().map_err(|error| {
+            let (problem, line) = mistakes::syntax_error(text, &error);
+            ConfigError::new("", problem).on(Some(line)).at(origin)
+        })?;
         let overrides = env::override_with(&mut table, variables)?;
         let timing = table.get("timing").cloned();
         let checked = table

@@ -1,10 +1,9 @@
 //! Diagnoses common TOML mistakes, and suggests the corrected line.
 
-use super::ConfigError;
 use toml::de::{DeTable, DeValue};
 
-/// Explains a syntax error.
-pub(super) fn syntax_error(text: &str, error: &toml::de::Error) -> ConfigError {
+/// Explains a syntax error, and returns its line too.
+pub(super) fn syntax_error(text: &str, error: &toml::de::Error) -> (String, usize) {
     let start = error.span().map_or(0, |span| span.start).min(text.len());
     let number = line_number(text, start);
     let line = text.lines().nth(number - 1).unwrap_or_default();
@@ -12,7 +11,7 @@ pub(super) fn syntax_error(text: &str, error: &toml::de::Error) -> ConfigError {
         Some((cause, corrected)) => format!("{cause}: write {corrected}"),
         None => error.message().replace('\n', ", "),
     };
-    ConfigError::new("", problem).on(Some(number))
+    (problem, number)
 }
 
 /// Explains a type error that missing or extra quotes cause.
