@@ -10,6 +10,7 @@ use std::cmp::Ordering;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 use tempfile::TempDir;
 
 /// A past release. Its minor number is also the highest cluster level that it supports.
@@ -41,6 +42,51 @@ for_each_release! {
     a_snapshot_founds_a_cluster,
     #[ignore = "test-all: starts three clusters"]
     a_lone_node_and_interrupted_migrations_go_on,
+}
+
+mod long {
+    use super::*;
+
+    for_each_release! {
+        #[ignore = "long: starts two clusters for each sync"]
+        a_kill_at_any_sync_of_the_raise_loses_nothing,
+    }
+
+    async fn a_kill_at_any_sync_of_the_raise_loses_nothing(release: Release) {
+        for is_lone in [true, false] {
+            let mut sync = 1;
+            while is_killed_during_the_raise(release, is_lone, sync).await {
+                sync += 1;
+            }
+            assert!(sync > 3, "the raise has ended after {sync} syncs");
+        }
+    }
+
+    /// Kills the first node that comes to its sync with this number, and then the others. Checks that they go on.
+    async fn is_killed_during_the_raise(release: Release, is_lone: bool, sync: u32) -> bool {
+        let data = release.unpack("interrupted.tar.gz");
+        let mut cluster = if is_lone { data.lone_node().await } else { data.cluster().await };
+        cluster.allow_slow_disks().await.unwrap();
+        cluster.ids().for_each(|node| cluster.kill_at_sync(node, sync).unwrap());
+        cluster.run_all().unwrap();
+        let is_killed = until("a kill, or the end of the raise", async || {
+            let has_risen = |node| stored_level(&cluster, node) == Level::NEWEST.0 as usize;
+            let is_over = cluster.ids().all(has_risen);
+            ensure(is_over || cluster.check_alive().is_err(), sync).map(|()| !is_over)
+        })
+        .await;
+        for node in cluster.ids() {
+            cluster.kill(node).await.unwrap();
+            cluster.set_sync(node, Duration::ZERO).unwrap();
+        }
+        let lab = serves(cluster).await;
+        same_digest(&lab.cluster).await;
+        expect(&lab.cluster, "audit verify", DONE).await;
+        if !is_lone {
+            have_ended(&lab, &data.answers()["migrations"]["migrations"]).await;
+        }
+        is_killed
+    }
 }
 
 /// This build reports the same of a release's data as the release did, before and after the level has risen.
@@ -120,23 +166,29 @@ async fn a_lone_node_and_interrupted_migrations_go_on(release: Release) {
         items(interrupted).filter(|it| it["state"] == "open" || it["state"] == "committed").count(),
         2
     );
-    let are_over = async |lab: &Lab| {
-        let has_ended = |it: &Value| it["state"] == "done" || it["state"] == "aborted";
-        let is_quiet = |list: &Value| items(&list["migrations"]).all(has_ended);
-        let list = until_json(&lab.cluster, "migration list", "their end", is_quiet).await;
-        for was in items(interrupted) {
-            let is = items(&list["migrations"]).find(|it| it["id"] == was["id"]).unwrap();
-            for key in ["dpid", "protocol", "source", "started_at_ms"] {
-                assert_eq!(is[key], was[key], "{is} was {was}");
-            }
-        }
-    };
     serves(data.lone_node().await).await;
-    are_over(&serves(restored(&data.0.path().join("cluster.snapshot"), 1).await).await).await;
+    have_ended(
+        &serves(restored(&data.0.path().join("cluster.snapshot"), 1).await).await,
+        interrupted,
+    )
+    .await;
     let lab = serves(data.cluster().await).await;
-    are_over(&lab).await;
+    have_ended(&lab, interrupted).await;
     for switch in &lab.switches {
         place(&lab, switch, lab.another(lab.owner(switch).await.unwrap())).await.unwrap();
+    }
+}
+
+/// Waits for the end of all migrations, among which are the `interrupted` ones.
+async fn have_ended(lab: &Lab, interrupted: &Value) {
+    let has_ended = |it: &Value| it["state"] == "done" || it["state"] == "aborted";
+    let is_quiet = |list: &Value| items(&list["migrations"]).all(has_ended);
+    let list = until_json(&lab.cluster, "migration list", "their end", is_quiet).await;
+    for was in items(interrupted) {
+        let is = items(&list["migrations"]).find(|it| it["id"] == was["id"]).unwrap();
+        for key in ["dpid", "protocol", "source", "started_at_ms"] {
+            assert_eq!(is[key], was[key], "{is} was {was}");
+        }
     }
 }
 
@@ -164,7 +216,7 @@ async fn restored(file: &Path, nodes: u64) -> Cluster {
 }
 
 /// Returns the level in the file `release` of a node, which the first level lacks.
-fn stored_level(cluster: &Cluster, node: u64) -> usize {
+pub(super) fn stored_level(cluster: &Cluster, node: u64) -> usize {
     let text = fs::read_to_string(cluster.data(node).join("release"));
     text.map_or(1, |text| text.split_whitespace().nth(1).unwrap().parse().unwrap())
 }

@@ -31,9 +31,18 @@ impl Cluster {
 
     /// Makes each sync of `node` take this much longer.
     pub fn set_sync(&self, node: u64, delay: Duration) -> Result<(), Failure> {
+        self.instruct_disk(node, &delay.as_millis().to_string())
+    }
+
+    /// Has `node` killed just before its sync with this number, counted from its start, until [`Self::set_sync`] is called.
+    pub fn kill_at_sync(&self, node: u64, number: u32) -> Result<(), Failure> {
+        self.instruct_disk(node, &format!("0 {number}"))
+    }
+
+    fn instruct_disk(&self, node: u64, text: &str) -> Result<(), Failure> {
         let file = delay_file(self.configuration(node));
         let new = file.with_extension("new");
-        fs::write(&new, delay.as_millis().to_string()).context(new.display())?;
+        fs::write(&new, text).context(new.display())?;
         fs::rename(&new, &file).context(file.display())
     }
 }
