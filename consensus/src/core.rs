@@ -270,7 +270,8 @@ impl Core {
         let mut unreachable = self.peers.unreachable();
         unreachable.retain(|node, _| members.contains_key(node));
         let objection = self.progress().objection.clone().filter(|_| !self.lease.is_valid());
-        let outdated = self.releases.obstacle().filter(|_| !self.lease.is_valid());
+        let old_peer =
+            self.releases.old_peer().filter(|_| self.peers.level() < state::Level::OLDEST_LIVE);
         let tenure = self.tenure();
         let silence = |tenure: &Tenure| self.silence(tenure, others(), membership, now);
         Status {
@@ -286,7 +287,8 @@ impl Core {
             unreachable,
             unled_for: self.unled_for(),
             moved_to,
-            waits_for: outdated.or(self.waits_for().clone()).or(objection),
+            waits_for: self.waits_for().clone().or(objection),
+            old_peer,
             members,
         }
     }

@@ -77,6 +77,7 @@ pub use metrics::{Counter, Histogram, HistogramSnapshot, Metrics};
 pub use named::{Founder, NamedDir};
 pub use net::service::Service;
 pub use propose::{MAX_COMMAND_BYTES, ProposeError};
+pub use releases::OldPeer;
 pub use status::{Absence, Leader, Member, Status};
 pub use store::{
     Archive, ArchiveError, Damage, Flaw, IdentityError, KeptState, Observer, Origin, RESERVE_BYTES,

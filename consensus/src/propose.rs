@@ -45,8 +45,9 @@ impl ProposeError {
 impl Core {
     /// Sends a request to the leader, within the request timeout.
     pub(crate) async fn ask(&self, ask: Ask) -> Result<Answer, ProposeError> {
-        // The leader may run a release that could not even read it.
+        // The leader may run the last release, which could not even read it.
         if let Ask::Propose(command) = &ask
+            && command.op.level() > Level::OLDEST_LIVE
             && let Some(early) = self.too_early(&command.op)
         {
             return Ok(early);
@@ -158,7 +159,7 @@ impl Core {
 
     /// Raises a new cluster to this release's level, and one from an earlier release to the last release's.
     ///
-    /// No member is asked: the majority that has elected this node runs at least the last release ([`crate::releases`]).
+    /// The second waits for no member that is down, but for each that answers and may run an earlier release: the raise would end it.
     async fn raise_to_live_level(&self) -> Result<(), Refusal> {
         let is_live = || self.state.read().state.level() >= Level::OLDEST_LIVE;
         if is_live() {
@@ -171,12 +172,23 @@ impl Core {
             return Ok(());
         }
         let is_new = self.state.read().state.nodes().is_empty();
+        if !is_new && self.may_have_an_old_member() {
+            return Err(Refusal::NotLeader(None));
+        }
         let level = if is_new { Level::NEWEST } else { Level::OLDEST_LIVE };
         let raise = Command { actor: String::new(), at_ms: 0, origin: None, op: Op::Raise(level) };
         // Whatever becomes of the raise, the request that waits for it has had no effect.
         self.write(Proposal(raise)).await.map_err(|_| Refusal::NotLeader(None))?;
         tracing::info!(cluster_level = %level, "the cluster's level is raised");
         Ok(())
+    }
+
+    fn may_have_an_old_member(&self) -> bool {
+        let (status, absences) = (self.status(), self.peers.absences());
+        let answers =
+            |it: &NodeId| !status.unreachable.contains_key(it) && !absences.contains_key(it);
+        let others = status.members.keys().copied().filter(|&member| member != self.node);
+        others.filter(answers).any(|member| !self.releases.is_recent(member, ""))
     }
 
     /// Answers a command that some members of the cluster do not know yet.

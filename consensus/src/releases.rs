@@ -3,7 +3,7 @@
 //! Each request names its sender's release, and this node refuses those of an earlier one. Such a node would still answer
 //! requests. So while the log is below the last release's level, a pre-vote counts only if its voter is known to be recent: by
 //! its answer, or by a request of its own, because the last release names itself only there. Otherwise one upgraded node could
-//! be elected, raise the level, and so end all others.
+//! be elected, and all others would lose their leases.
 
 use migration::NodeId;
 use std::collections::BTreeMap;
@@ -12,6 +12,26 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 /// The release that each node has last named in a request.
 #[derive(Debug, Default)]
 pub(crate) struct Releases(Mutex<BTreeMap<NodeId, String>>);
+
+/// A node whose release is too old to work beside this one.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+#[error("node {node} runs Baton {release}, and Baton {OWN} works only beside 0.6 or later")]
+pub struct OldPeer {
+    node: NodeId,
+    release: String,
+}
+
+impl OldPeer {
+    /// What an operator does about it.
+    pub const NEXT: &str =
+        "upgrade all nodes to 0.6 first, or stop all nodes and start 0.7 on their data";
+
+    /// Returns `node` if its `release` is too old. The first release does not name itself.
+    pub fn of(node: NodeId, release: &str) -> Option<Self> {
+        let name = if release.is_empty() { "0.1" } else { release };
+        (!is_recent(release)).then(|| Self { node, release: name.escape_debug().to_string() })
+    }
+}
 
 /// This node's release.
 pub(crate) const OWN: &str = env!("CARGO_PKG_VERSION");
@@ -26,7 +46,8 @@ impl Releases {
     /// Records the `release` of a request from `node`; fails with the next step if it is too old.
     pub(crate) fn check(&self, node: NodeId, release: &str) -> Result<(), String> {
         let release = &release[..release.floor_char_boundary(MAX_RELEASE)];
-        let refusal = (!is_recent(release)).then(|| refusal(node, release));
+        let refusal = OldPeer::of(node, release)
+            .map(|old| format!("{old}; nothing was changed. Next: {}", OldPeer::NEXT));
         let mut known = self.known();
         if known.get(&node).is_none_or(|known| known != release) {
             if known.len() == MAX_NODES {
@@ -46,11 +67,9 @@ impl Releases {
         self.known().get(&node).is_some_and(|release| is_recent(release))
     }
 
-    /// Returns the refusal of a node that is too old, if there is one.
-    pub(crate) fn obstacle(&self) -> Option<String> {
-        let known = self.known();
-        let (node, release) = known.iter().find(|(_, release)| !is_recent(release))?;
-        Some(refusal(*node, release))
+    /// Returns a node that is too old, if there is one.
+    pub(crate) fn old_peer(&self) -> Option<OldPeer> {
+        self.known().iter().find_map(|(node, release)| OldPeer::of(*node, release))
     }
 
     fn known(&self) -> MutexGuard<'_, BTreeMap<NodeId, String>> {
@@ -60,16 +79,6 @@ impl Releases {
 
 fn is_recent(release: &str) -> bool {
     release.split('.').map(|number| number.parse().unwrap_or(0)).ge(OLDEST)
-}
-
-fn refusal(node: NodeId, release: &str) -> String {
-    // The first release does not name itself.
-    let release = if release.is_empty() { "0.1" } else { release }.escape_debug();
-    let [major, minor] = OLDEST;
-    format!(
-        "node {node} runs Baton {release}, and Baton {OWN} works only beside {major}.{minor} or later; nothing was changed. Next: \
-         upgrade all nodes to {major}.{minor} first, or stop all nodes and start Baton {OWN} on their data"
-    )
 }
 
 #[cfg(test)]
@@ -91,8 +100,8 @@ mod tests {
         assert!(!releases.is_recent(NODE, ""));
         let refusal = releases.check(NODE, "0.5.0").unwrap_err();
         assert!(refusal.starts_with("node 2 runs Baton 0.5.0,"), "{refusal}");
-        assert_eq!((releases.is_recent(NODE, ""), releases.obstacle()), (false, Some(refusal)));
-        assert_eq!((releases.is_recent(NODE, OWN), releases.obstacle()), (true, None));
+        assert!(!releases.is_recent(NODE, "") && releases.old_peer().is_some());
+        assert_eq!((releases.is_recent(NODE, OWN), releases.old_peer()), (true, None));
         releases.check(NodeId(3), "0.6.0").unwrap();
         assert!(releases.is_recent(NodeId(3), ""));
     }

@@ -37,6 +37,8 @@ pub struct Status {
     pub moved_to: Option<String>,
     /// What this node waits for before it takes part.
     pub waits_for: Option<String>,
+    /// A node that keeps this one from serving by its release.
+    pub old_peer: Option<crate::OldPeer>,
 }
 
 /// Proof that a member does not run at its address. Silence proves nothing: it may be a partition.

@@ -175,7 +175,7 @@ class FrozenSite(Campus):
             switch.start([])
             switch.disable_checksum_offload()
             # A switch empties its tables when it gets its first controller, so it has one from the start. Nothing listens there.
-            vsctl("set-controller", switch.name, "tcp:127.0.0.1")
+            vsctl("set-fail-mode", switch.name, "secure", "--", "set-controller", switch.name, "tcp:127.0.0.1")
         return self
 
     def start_node(self) -> None:

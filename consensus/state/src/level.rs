@@ -66,7 +66,7 @@ impl Level {
 
 impl Op {
     /// Returns the level from which on this may be asked.
-    pub(crate) fn level(&self) -> Level {
+    pub fn level(&self) -> Level {
         match self {
             Self::Register { .. }
             | Self::Connected { .. }

@@ -9,7 +9,7 @@ pub use monitor::Monitor;
 pub use tolerance::tolerance;
 
 use baton_config::Named;
-use consensus::{Absence, Consensus};
+use consensus::{Absence, Consensus, OldPeer};
 use migration::NodeId;
 use openflow::Dpid;
 use state::{Level, Life, Ownership, Subject, Switch};
@@ -43,6 +43,8 @@ pub struct Health {
     pub absences: BTreeMap<NodeId, Absence>,
     /// What this node waits for before it takes part.
     pub waits_for: Option<String>,
+    /// A node that keeps this one from serving by its release.
+    pub old_peer: Option<OldPeer>,
 }
 
 impl Health {
@@ -63,6 +65,7 @@ impl Health {
             learners: learners.map(|(&node, _)| node).collect(),
             unreachable: status.unreachable,
             waits_for: status.waits_for,
+            old_peer: status.old_peer,
             members: status.members.into_keys().collect(),
         };
         // Raft names a leader until it has elected another.
@@ -225,6 +228,9 @@ pub enum Problem {
     /// The leader runs the last release, and a member that is down or older keeps it from raising the level.
     #[error("the cluster is at level {0}, and this node serves switches from level {live} on", live = Level::OLDEST_LIVE)]
     LevelTooLow(Level),
+    /// Another node is too old to work beside this one.
+    #[error(transparent)]
+    OldPeer(OldPeer),
     /// The cluster survives fewer failures than it would with all its members.
     #[error(
         "failures that the cluster survives: {failures}, and it is meant to survive {intended}"
@@ -263,6 +269,7 @@ impl Problem {
             | Self::NoLease(_)
             | Self::Orphan(_)
             | Self::WritesStall { .. }
+            | Self::OldPeer(_)
             | Self::LevelTooLow(_) => Verdict::Unhealthy,
             Self::NoAnswer { .. }
             | Self::Emptied(..)
@@ -291,6 +298,10 @@ pub fn judge(
     state: &Ownership,
     alarms: impl IntoIterator<Item = (Subject, String)>,
 ) -> (Verdict, Vec<Problem>) {
+    // All other problems may follow from this one, and the node's view of the log is out of date.
+    if let Some(old) = &health.old_peer {
+        return (Verdict::Unhealthy, vec![Problem::OldPeer(old.clone())]);
+    }
     let mut problems = Vec::new();
     if !health.lease_valid && health.lacks_majority(|node| health.is_emptied(node)) {
         let emptied = health.voters().filter(|&node| health.is_emptied(node)).count();

@@ -5,6 +5,8 @@ use super::exit::{Exit, Failure};
 use super::{out, request, status};
 use baton_proto::admin::{ListSwitchesRequest, Node, StatusReply, Switch};
 use baton_proto::client::Client;
+use consensus::OldPeer;
+use migration::NodeId;
 use serde::Serialize;
 
 pub(super) async fn execute(
@@ -65,6 +67,9 @@ impl Check {
         if !status.quorum || status.leader.is_none() {
             reasons.push("the cluster has no quorum".to_owned());
         }
+        let named = status.nodes.iter().filter(|node| !node.version.is_empty());
+        let old = named.filter_map(|node| OldPeer::of(NodeId(node.id), &node.version)).next();
+        reasons.extend(old.map(|old| format!("{old}: {}", OldPeer::NEXT)));
         let voters =
             status.nodes.iter().filter(|node| ["leader", "follower"].contains(&&*node.raft));
         let voters: Vec<&Node> = voters.collect();
@@ -190,6 +195,14 @@ mod tests {
         assert_eq!(Check::of(&headless, &[]).reasons, ["the cluster has no quorum"]);
         let orphan = StatusReply { orphans: vec!["1".to_owned()], ..status(three()) };
         assert!(!Check::of(&orphan, &[]).ready);
+    }
+
+    #[test]
+    fn a_release_before_the_last_is_not_upgraded_node_by_node() {
+        let mut nodes = three();
+        nodes[2].version = "0.5.0".to_owned();
+        let reasons = Check::of(&status(nodes), &[]).reasons.concat();
+        assert!(reasons.starts_with("node 3 runs Baton 0.5.0") && reasons.ends_with(OldPeer::NEXT));
     }
 
     #[test]

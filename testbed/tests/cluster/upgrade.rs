@@ -1,7 +1,7 @@
 //! Clusters whose nodes run the last release and this one.
 
 use super::common::*;
-use super::old_data::Release;
+use super::old_data::{Release, serves, stored_level};
 use serde_json::Value;
 use state::Level;
 use std::path::{Path, PathBuf};
@@ -136,8 +136,72 @@ async fn a_cluster_that_a_dead_member_holds_at_level_5_goes_on() {
         let switch = lab.switches.last().unwrap();
         let owner = lab.cluster.settled(switch).await.unwrap().owner.unwrap();
         place(&lab, switch, if is_leader_upgraded { 3 - owner } else { 4 }).await;
+        lab.set_rate(100);
         switch.answers(10).await.unwrap();
     }
+}
+
+/// Two of three nodes are upgraded from 0.5. The third runs the last release's program, with that number written into it.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs the released program"]
+async fn a_running_node_of_an_earlier_release_holds_the_level_back() {
+    let (last, new) = programs().await;
+    let mut cluster = Release(5).unpack("interrupted.tar.gz").cluster_with(long_leases()).await;
+    let older = cluster.directory().unwrap().join("older");
+    let mut sed = std::process::Command::new("sed");
+    std::fs::copy(last, &older).unwrap();
+    assert!(
+        sed.args(["-i", r"s/0\.6\./0.5./g"])
+            .arg(&older)
+            .env("LC_ALL", "C")
+            .status()
+            .unwrap()
+            .success()
+    );
+    cluster.install(1, &older).unwrap();
+    cluster.run(1).unwrap();
+    until_json(&cluster, "switch list --stale", "its start", |_| true).await;
+    cluster.run_all().unwrap();
+    for node in [2, 3] {
+        let status = ["status", "--admin", &cluster.admin_address(node).to_string()];
+        until("a leader, and the refusal", async || {
+            let status = cluster.baton_by(&new, &status).await?;
+            let first = &status.json["conditions"][0];
+            let is_told = first["next"].to_string().contains("stop all nodes")
+                && first.to_string().contains("node 1 runs Baton 0.5.0");
+            ensure(is_told && status.json["leader"].is_u64(), status.to_string())
+        })
+        .await;
+    }
+    let cordon = ["node", "cordon", "2", "--admin", &cluster.admin_address(2).to_string()];
+    assert_ne!(cluster.baton_by(&new, &cordon).await.unwrap().code, 0);
+    assert_eq!([1, 2, 3].map(|node| stored_level(&cluster, node)), [5; 3]);
+    cluster.check_alive().unwrap();
+
+    cluster.kill(1).await.unwrap();
+    cluster.install(1, &new).unwrap();
+    serves(cluster).await;
+}
+
+/// An operator has installed the new program, and has not restarted the node yet.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs the released program"]
+async fn a_running_node_of_the_last_release_goes_on_after_a_recovery() {
+    let (old, new) = programs().await;
+    let lab = start_with(1, Options { nodes: 1, baton: Some(old), ..long_leases() }).await;
+    until_level(&lab.cluster, &new, Level::OLDEST_LIVE.0).await;
+    let (config, file) = (lab.cluster.configuration(1), lab.cluster.directory().unwrap().join("a"));
+    let [config, file] = [&config, &file].map(|path| path.to_str().unwrap());
+    for words in [
+        &["snapshot", "save", file][..],
+        &["snapshot", "recover", file, "--config", config, "--force"],
+    ] {
+        lab.cluster.baton_by(&new, words).await.unwrap().done().unwrap();
+    }
+    let is_recovered = |list: &Value| list.to_string().contains("restore");
+    until_json(&lab.cluster, "audit list", "the recovery", is_recovered).await;
+    lab.settled().await.unwrap();
+    assert_eq!(level(&lab.cluster, &new).await, Level::OLDEST_LIVE.0);
 }
 
 /// Returns the last release's program, and this build's.

@@ -132,6 +132,7 @@ fn next_step(problem: &Problem, has_quorum: bool) -> String {
         Problem::Waits { .. } | Problem::NoLeader(_) | Problem::NoLease(_) | Problem::LevelRises(_) => {
             "wait for it: baton wait --for healthy".to_owned()
         }
+        Problem::OldPeer(_) => consensus::OldPeer::NEXT.to_owned(),
         Problem::LevelTooLow(_) => {
             "upgrade each member that runs a release before 0.6, and remove each that is gone for good: baton node list -o wide; baton node remove NODE --force-dead".to_owned()
         }
@@ -166,7 +167,7 @@ pub(crate) fn kinds() -> impl Iterator<Item = &'static str> {
 }
 
 /// Every value that [`kind`] returns.
-pub(crate) const PROBLEM_KINDS: [&str; 19] = [
+pub(crate) const PROBLEM_KINDS: [&str; 20] = [
     "waiting",
     "no-answer",
     "no-leader",
@@ -186,6 +187,7 @@ pub(crate) const PROBLEM_KINDS: [&str; 19] = [
     "tolerance-low",
     "node-not-joined",
     "majority-lost",
+    "level-too-low",
 ];
 
 pub(crate) fn kind(problem: &Problem) -> &'static str {
@@ -206,7 +208,7 @@ pub(crate) fn kind(problem: &Problem) -> &'static str {
         Problem::Reconnecting { .. } => "switches-reconnecting",
         Problem::WritesStall { .. } => "writes-stall",
         Problem::LevelRises(_) => "level-rises",
-        Problem::LevelTooLow(_) => "level-too-low",
+        Problem::LevelTooLow(_) | Problem::OldPeer(_) => "level-too-low",
         Problem::ToleranceLow { .. } => "tolerance-low",
         Problem::NotJoined(..) => "node-not-joined",
         Problem::MajorityLost { .. } => "majority-lost",

@@ -251,7 +251,8 @@ fn take_place(
         let command = Command { actor: String::new(), at_ms: unix_ms(), origin: None, op };
         state.apply(command).result.map_err(unchanged)
     };
-    apply(state, Op::Raise(Level::NEWEST))?;
+    // The node may run the last release. It raises the level further by itself.
+    apply(state, Op::Raise(state.level().max(Level::OLDEST_LIVE)))?;
     let Some(own) = &config.by_name else {
         let is_retired = state.retired().contains_key(&config.node);
         return if is_retired {

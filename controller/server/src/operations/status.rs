@@ -130,7 +130,7 @@ impl Operations {
 
     /// Returns why this node is not ready, although it has a leader and a lease.
     pub(crate) fn obstacles(&self, health: &Health, state: &Ownership) -> Vec<Problem> {
-        if health.leader.is_none() || !health.lease_valid {
+        if health.leader.is_none() || !health.lease_valid || health.old_peer.is_some() {
             return vec![];
         }
         let others = health.members.iter().copied().filter(|&member| member != self.node.id);
