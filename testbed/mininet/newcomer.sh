@@ -42,8 +42,10 @@ wait_until 30 sh -c '! ls /tmp/baton-cluster-*'
 
 # sudo would not find it by its name.
 /tmp/bin/baton mininet >baton.py
-# A second terminal has another user, and none of Mininet's variables.
+# A second terminal has the user who has typed sudo, and none of Mininet's variables.
 echo 'sh setpriv --reuid 65534 env -i /tmp/bin/baton migrate s1 --auto >second 2>&1' >commands
-expect 0 'Results: 0% dropped' 'mn --custom baton.py --controller baton,3 --switch baton --topo tree,2 --test pingall --post commands'
+echo 'sh setpriv --reuid 65533 env -i /tmp/bin/baton migrate s1 --auto >third 2>&1' >>commands
+expect 0 'Results: 0% dropped' 'SUDO_UID=65534 mn --custom baton.py --controller baton,3 --switch baton --topo tree,2 --test pingall --post commands'
+grep -q 'this port admits only' third || fail "another user was not refused: $(cat third)"
 grep -q 'using the Mininet cluster' second && grep -q ': done' second || fail "the cluster was not found: $(cat second)"
 { mn --custom baton.py --controller baton --switch user --test none 2>&1 || true; } | grep 'cannot migrate or fail over'

@@ -655,8 +655,8 @@ impl Access {
 }
 
 /// Why connections are refused.
-const REFUSED: [&str; 7] =
-    ["crowded", "late", "full", "gone", "greeting", "handshake", "certificate"];
+const REFUSED: [&str; 8] =
+    ["crowded", "late", "full", "gone", "greeting", "handshake", "certificate", "user"];
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
 struct ByPort {

@@ -12,6 +12,8 @@ mod process;
 #[cfg(target_os = "linux")]
 mod procfs;
 pub mod simulated;
+#[cfg(target_os = "linux")]
+mod sockets;
 #[cfg(all(test, target_os = "linux"))]
 mod tests;
 
@@ -20,6 +22,7 @@ pub use linux::*;
 #[cfg(not(target_os = "linux"))]
 pub use portable::*;
 pub use process::{Signal, spawn_blocking};
+use uzers::os::unix::GroupExt;
 
 /// Returns the name of this process's real user, if the system's user database has one.
 pub fn user_name() -> Option<String> {
@@ -29,6 +32,26 @@ pub fn user_name() -> Option<String> {
 /// Returns the number of the user who owns the files that this process creates.
 pub fn user_id() -> u32 {
     rustix::process::geteuid().as_raw()
+}
+
+/// Returns whether a user has started this process, perhaps with `sudo`, or is root, who can read its files anyway.
+pub fn is_starter(user: u32) -> bool {
+    [0, user_id()].contains(&user) || std::env::var("SUDO_UID") == Ok(user.to_string())
+}
+
+/// Returns whether the system's user database has a user in the group of this process.
+pub fn is_in_own_group(user: u32) -> bool {
+    let group = uzers::get_effective_gid();
+    uzers::get_user_by_uid(user).is_some_and(|user| {
+        let lists = |group: uzers::Group| group.members().iter().any(|name| name == user.name());
+        user.primary_group_id() == group || uzers::get_group_by_gid(group).is_some_and(lists)
+    })
+}
+
+/// Returns the name of this process's group, or else its number.
+pub fn group_name() -> String {
+    let name = uzers::get_effective_groupname().map(|name| name.to_string_lossy().into_owned());
+    name.unwrap_or_else(|| uzers::get_effective_gid().to_string())
 }
 
 /// Returns the bytes that a socket has received and nobody has read; 0 if the system does not tell.

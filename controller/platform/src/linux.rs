@@ -1,6 +1,7 @@
 //! The calls on Linux, with any C library.
 
-pub use crate::procfs::{connection_user, free_memory, memory_limit};
+pub use crate::procfs::{free_memory, memory_limit};
+pub use crate::sockets::{connection_user, socket_inode};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::thread::{CpuSet, Pid, gettid, sched_getaffinity, sched_setaffinity};
 use rustix::time::{self, ClockId, Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags};

@@ -41,6 +41,12 @@ impl TcpListener {
         }
     }
 
+    /// Returns whether only programs on this machine reach the port. A simulated machine has no other programs.
+    pub fn is_loopback(&self) -> bool {
+        let Self::Real(port) = self else { return false };
+        port.local_addr().is_ok_and(|address| address.ip().is_loopback())
+    }
+
     /// Returns a second handle of the same port.
     pub fn try_clone(&self) -> io::Result<Self> {
         match self {

@@ -3,7 +3,6 @@
 use rustix::process::Pid;
 use rustix::time::{ClockId, clock_gettime};
 use std::ffi::OsStr;
-use std::net::SocketAddrV4;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -83,8 +82,14 @@ pub fn free_memory() -> Option<u64> {
     None
 }
 
+/// Returns `None`: POSIX does not name the sockets of other processes.
+#[cfg_attr(test, allow(dead_code))]
+pub fn socket_inode(_client: std::net::SocketAddr, _server: std::net::SocketAddr) -> Option<u32> {
+    None
+}
+
 /// Asks `lsof` for the user whose TCP socket connects `client` to `server`. Without that program, no user is known.
-pub fn connection_user(client: SocketAddrV4, server: SocketAddrV4) -> Option<u32> {
+pub fn connection_user(client: std::net::SocketAddr, server: std::net::SocketAddr) -> Option<u32> {
     let listing =
         Command::new("lsof").args(["-nPw", "-Fun", &format!("-iTCP@{client}")]).output().ok()?;
     let listing = String::from_utf8(listing.stdout).ok()?;

@@ -1,8 +1,7 @@
-//! What Linux tells only through files: the memory that is left, and the owners of sockets.
+//! What Linux tells only through files: the memory that is left.
 
 use rustix::process::{Resource, getrlimit};
 use std::fs;
-use std::net::SocketAddrV4;
 use std::path::Path;
 
 /// Returns the bytes that this process may still take: the least that its resource limits, its control groups and the machine allow.
@@ -23,27 +22,6 @@ pub fn memory_limit() -> Option<u64> {
     let groups =
         least_in_groups(Path::new("/sys/fs/cgroup"), &read("/proc/self/cgroup"), |limit, _| limit);
     limits.into_iter().chain([machine, groups]).flatten().min()
-}
-
-/// Returns the user whose open TCP socket connects `client` to `server`, if it is on this machine.
-pub fn connection_user(client: SocketAddrV4, server: SocketAddrV4) -> Option<u32> {
-    let find = |(table, prefix): (&str, &str)| {
-        let ends = [client, server].map(|end| {
-            format!("{prefix}{:08X}:{:04X}", u32::from_ne_bytes(end.ip().octets()), end.port())
-        });
-        read(table).lines().find_map(|line| match Vec::from_iter(line.split_whitespace())[..] {
-            // A socket that its process has closed has no inode, and may be listed as root's.
-            [_, near, far, _, _, _, _, user, _, inode, ..]
-                if ends == [near, far] && inode != "0" =>
-            {
-                user.parse().ok()
-            }
-            _ => None,
-        })
-    };
-    let mapped = format!("{:024X}", u32::from_ne_bytes([0, 0, 0xff, 0xff]));
-    // A reading can skip a line while other sockets close.
-    [("/proc/net/tcp", ""), ("/proc/net/tcp6", &*mapped)].repeat(2).into_iter().find_map(find)
 }
 
 /// Returns the least room in the control groups of `membership` and in their parents. Cached files count as room.

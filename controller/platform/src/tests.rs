@@ -1,6 +1,6 @@
 use super::{linux, portable};
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, TcpListener, TcpStream};
+use std::net::{TcpListener, TcpStream};
 use std::process::Command;
 use std::time::Duration;
 
@@ -59,14 +59,17 @@ fn both_paths_name_this_program() {
 fn a_connection_has_a_user_until_its_client_closes_it() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-    let end = |address: SocketAddr| SocketAddrV4::new(Ipv4Addr::LOCALHOST, address.port());
-    let (client, server) = (end(stream.local_addr().unwrap()), end(stream.peer_addr().unwrap()));
-    let users =
-        || [linux::connection_user(client, server), portable::connection_user(client, server)];
+    let (client, server) = (stream.local_addr().unwrap(), stream.peer_addr().unwrap());
+    let ways = [linux::connection_user, crate::sockets::user_in_tables, portable::connection_user];
+    let users = || ways.map(|user| user(client, server));
+    assert_eq!(linux::connection_user(server, (client.ip(), 9).into()), None, "a listener");
     let has_lsof = Command::new("lsof").arg("-v").output().is_ok();
-    assert_eq!(users(), [Some(crate::user_id()), has_lsof.then(crate::user_id)]);
+    assert_eq!(
+        users(),
+        [Some(crate::user_id()), Some(crate::user_id()), has_lsof.then(crate::user_id)]
+    );
     drop(stream);
-    assert_eq!(users(), [None, None]);
+    assert_eq!(users(), [None; 3]);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Takes REST calls for the deciding guest, and passes them to its node.
 
 use crate::rest::is_same_origin;
-use crate::{Node, http};
+use crate::{Node, http, strangers};
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{FromRequest, Request, State};
@@ -55,7 +55,7 @@ pub(crate) async fn serve(address: SocketAddr, node: Node) -> io::Result<()> {
     };
     let router =
         node.host_names.clone().protect(Router::new().fallback(handle).with_state(node.clone()));
-    http::accept(listener, router, node.metrics, BOUNDS).await;
+    http::accept(listener, [router, strangers::refusing()], node.metrics, BOUNDS).await;
     Ok(())
 }
 

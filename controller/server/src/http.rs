@@ -13,7 +13,7 @@
 //! A node that waits for disk space reports only that (`serve_waiting`).
 
 use crate::operations::Operations;
-use crate::{HostNames, Node, page, traffic};
+use crate::{HostNames, Node, page, strangers, traffic};
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri, header};
@@ -45,8 +45,11 @@ pub(crate) async fn serve(
     shared: Option<String>,
 ) -> io::Result<()> {
     let runtime = node.doors.clone();
-    let router = node.host_names.clone().protect(router(node, metrics.clone(), shared));
-    consensus::Tasks::join(runtime.spawn(accept(listener, router, metrics, BOUNDS))).await;
+    let open = router(node.clone(), metrics.clone(), shared);
+    let routers =
+        [open.clone().merge(page::read_only(node.clone())), open.merge(strangers::refusing())];
+    let routers = routers.map(|router| node.host_names.clone().protect(router));
+    consensus::Tasks::join(runtime.spawn(accept(listener, routers, metrics, BOUNDS))).await;
     Ok(())
 }
 
@@ -68,21 +71,27 @@ pub(crate) async fn serve_waiting(
         .route("/livez", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
         .route("/metrics", get(expose));
-    accept(listener.into(), names.protect(router), Metrics::new(), BOUNDS).await;
+    let router = names.protect(router);
+    accept(listener.into(), [router.clone(), router], Metrics::new(), BOUNDS).await;
     Ok(())
 }
 
 /// Accepts connections forever. None is authenticated, so the oldest is closed at the limit.
+///
+/// The first router serves those whom the port admits, and the second the other users of this machine.
 pub(crate) async fn accept(
     listener: TcpListener,
-    router: Router,
+    routers: [Router; 2],
     metrics: Metrics,
     bounds: Bounds,
 ) {
-    let service = TowerToHyperService::new(router);
     let port = Listener::new(Port::Http, bounds, metrics, None);
-    port.open(listener, move |stream, connection, eviction| {
-        serve_connection(stream, connection, eviction, service.clone())
+    port.open(listener, move |stream, connection: Connection, eviction| {
+        let [admitted, others] = routers.clone();
+        async move {
+            let router = connection.check_user(&stream).await.map_or(others, |()| admitted);
+            serve_connection(stream, connection, eviction, TowerToHyperService::new(router)).await;
+        }
     })
     .await;
 }
@@ -117,8 +126,7 @@ fn router(node: Node, metrics: Metrics, shared: Option<String>) -> Router {
         .route("/metrics", get(expose))
         .route("/livez", get(|| async { "ok\n" }))
         .route("/readyz", get(move |state, uri| ready(state, uri, shared)))
-        .with_state((node.clone(), metrics))
-        .merge(page::read_only(node))
+        .with_state((node, metrics))
 }
 
 async fn index(State((node, _)): State<(Node, Metrics)>) -> Response {
@@ -373,7 +381,7 @@ mod tests {
         let (address, metrics) = (listener.local_addr().unwrap(), Metrics::new());
         let bounds = Bounds { pending, timeout, capacity: 0 };
         let router = Router::new().route("/livez", get_(|| async { "ok\n" }));
-        tokio::spawn(accept(listener.into(), router, metrics.clone(), bounds));
+        tokio::spawn(accept(listener.into(), [router.clone(), router], metrics.clone(), bounds));
         (address, metrics)
     }
 

@@ -17,6 +17,7 @@ mod port;
 mod probes;
 mod rest;
 mod server;
+mod strangers;
 mod tenancy;
 #[cfg(test)]
 mod tests;

@@ -2,13 +2,14 @@
 //!
 //! ```text
 //!   TLS with HTTP/2 agreed  ──> the server sends first, so the client knows that its certificate was accepted
+//!   a user who is refused   ──> a server that only says so
 //!   anything else           ──> the server reads first: HTTP/1.1 or HTTP/2
 //! ```
 
 use super::ofctl::{self, Ofctl};
 use super::operations::{MAX_WATCHERS, Operations};
 use super::rest::{self, Rest};
-use super::{Node, grpc as service, limits, probes};
+use super::{Node, grpc as service, limits, probes, strangers};
 use baton_config::Port;
 use baton_transport::grpc::{self, Accepted};
 use baton_transport::listener::{Bounds, Listener};
@@ -49,25 +50,28 @@ pub async fn serve(
         if is_plain { node.host_names.protect(routes.into_axum_router()).into() } else { routes };
 
     let (stopping, _) = watch::channel(());
-    let run = |connections: mpsc::Receiver<Accepted>, accepts_http1: bool| {
+    let run = |connections: mpsc::Receiver<Accepted>, routes: Routes, accepts_http1: bool| {
         let mut stopped = stopping.subscribe();
         grpc::server(MAX_STREAMS)
             .concurrency_limit_per_connection(MAX_STREAMS as usize)
             .accept_http1(accepts_http1)
-            .add_routes(routes.clone())
+            .add_routes(routes)
             .serve_with_incoming_shutdown(
                 ReceiverStream::new(connections).map(Ok::<_, Infallible>),
                 async move { while stopped.changed().await.is_ok() {} },
             )
     };
     let ((http2, sends_first), (any, reads_first)) = (mpsc::channel(1), mpsc::channel(1));
-    let (sends_first, reads_first) = (run(sends_first, false), run(reads_first, true));
+    let (refused, refuses) = mpsc::channel(1);
+    let refuses = run(refuses, strangers::refusing().into(), true);
+    let (sends_first, reads_first) =
+        (run(sends_first, routes.clone(), false), run(reads_first, routes, true));
     let dispatched = async {
-        dispatch(incoming, http2, any).await;
+        dispatch(incoming, [http2, any, refused]).await;
         Ok(())
     };
     tokio::select! {
-        served = async { tokio::try_join!(sends_first, reads_first, dispatched) } => served.map(drop),
+        served = async { tokio::try_join!(sends_first, reads_first, refuses, dispatched) } => served.map(drop),
         // Watchers would keep the servers up for ever.
         () = async {
             stop.await;
@@ -80,11 +84,14 @@ pub async fn serve(
 /// Passes each connection to the server for its protocol.
 async fn dispatch(
     mut incoming: impl Stream<Item = Result<Accepted, Infallible>> + Unpin,
-    http2: mpsc::Sender<Accepted>,
-    any: mpsc::Sender<Accepted>,
+    [http2, any, refused]: [mpsc::Sender<Accepted>; 3],
 ) {
     while let Some(Ok(connection)) = incoming.next().await {
-        let server = if connection.agreed_on_http2() { &http2 } else { &any };
+        let server = match (connection.is_refused, connection.agreed_on_http2()) {
+            (true, _) => &refused,
+            (false, true) => &http2,
+            (false, false) => &any,
+        };
         if server.send(connection).await.is_err() {
             return;
         }

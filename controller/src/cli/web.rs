@@ -82,23 +82,13 @@ async fn admit(
     request: Request,
     next: Next,
 ) -> Response {
-    let user = tokio::task::spawn_blocking(move || match (client, server) {
-        (SocketAddr::V4(client), SocketAddr::V4(server)) => {
-            platform::connection_user(client, server)
-        }
-        _ => None,
-    });
-    if user.await.ok().flatten().is_some_and(is_caller) {
+    let user = tokio::task::spawn_blocking(move || platform::connection_user(client, server));
+    if user.await.ok().flatten().is_some_and(platform::is_starter) {
         return next.run(request).await;
     }
     problem(&Status::permission_denied(
         "this page is only for the user who has started it: nothing was changed; next: open the secret address that it has printed, or start your own, with baton web --port 0",
     ))
-}
-
-/// Returns whether a user has started this command, perhaps with `sudo`, or is root, who can read the caller's key anyway.
-fn is_caller(user: u32) -> bool {
-    [0, platform::user_id()].contains(&user) || std::env::var("SUDO_UID") == Ok(user.to_string())
 }
 
 /// Forwards the page's requests to the cluster.

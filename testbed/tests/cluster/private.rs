@@ -4,6 +4,9 @@ use super::common::*;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use tokio::process::Command;
+
+const NOBODY: u32 = 65_534;
 
 fn mode(path: &Path) -> u32 {
     fs::metadata(path).unwrap().permissions().mode() & 0o777
@@ -37,6 +40,52 @@ async fn no_other_user_reads_a_nodes_data_nor_a_saved_snapshot() {
     assert_eq!([mode(&data), mode(&data.join("log")), mode(&data.join("log/db"))], [0o700; 3]);
     let log = fs::read_to_string(cluster.log(1)).unwrap();
     assert!(log.contains("the data directory is this user's alone from now on"), "{log}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs root"]
+async fn another_user_of_the_machine_controls_no_plain_port() {
+    let mut cluster = prepare_cluster(one_node()).await;
+    let rest = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let guest = format!(
+        "[guest]\naddress = '127.0.0.1:9'\nmode = 'one'\nrest_address = '127.0.0.1:19'\nrest_listen = '{rest}'\n"
+    );
+    let config = cluster.configuration(1);
+    fs::write(&config, fs::read_to_string(&config).unwrap() + &guest).unwrap();
+    cluster.run(1).unwrap();
+    until_json(&cluster, "status", "a quorum", |it| it["quorum"] == true).await;
+
+    let home = tempfile::tempdir().unwrap();
+    fs::set_permissions(&home, Permissions::from_mode(0o777)).unwrap();
+    let as_nobody = async |line: String| {
+        let mut shell = Command::new("sh");
+        let done = shell.args(["-c", &line]).current_dir(&home).uid(NOBODY).gid(NOBODY).output();
+        let done = done.await.expect("root may become another user");
+        (done.status.code(), String::from_utf8([done.stdout, done.stderr].concat()).unwrap())
+    };
+    let mut install = Command::new("install");
+    let install = install.arg(beside_this_executable("baton").unwrap()).arg(home.path());
+    assert!(install.status().await.unwrap().success());
+    let (admin, curl) = (cluster.admin(), "curl -qsS --noproxy '*' --fail-with-body");
+    let http = cluster.http_address(1);
+    for (line, code) in [
+        (format!("./baton snapshot save theirs --admin {admin}"), NOT_AUTHORISED),
+        (format!("./baton node cordon 1 --admin {admin}"), NOT_AUTHORISED),
+        (format!("{curl} http://{admin}/v1/status"), 22),
+        (format!("{curl} http://{http}/ui/v1/status"), 22),
+        (format!("{curl} -d '{{}}' http://{rest}/stats/flowentry/add"), 22),
+    ] {
+        let (ended, text) = as_nobody(line).await;
+        assert!(ended == Some(code) && text.contains("sudo usermod -aG"), "{ended:?}: {text}");
+    }
+    assert_eq!(as_nobody(format!("{curl} http://{http}/metrics")).await.0, Some(0));
+    let peer = format!("{curl} --http2-prior-knowledge http://{}/", cluster.peer(1));
+    assert!(!as_nobody(peer).await.1.contains("returned error"), "the peer port has answered");
+    assert!(!home.path().join("theirs").exists());
+    let nodes = expect(&cluster, "node list", DONE).await.json;
+    assert_eq!(nodes["nodes"][0]["cordoned"], false);
+    let refused = cluster.total(r#"baton_connections_refused_total{port="peer",reason="user"}"#);
+    assert_eq!(refused.await.unwrap(), 1.0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,7 +4,6 @@
 //! address that they dial; but on one machine the kernel knows whose socket it is.
 
 use super::proxy::Classify;
-use rustix::net::{AddressFamily, Protocol, SocketType, socket};
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
@@ -30,7 +29,7 @@ impl Diallers {
 
     /// Returns the node whose process has a socket from `from` to `to`; 0 if none has.
     fn find(&self, from: SocketAddr, to: SocketAddr) -> u64 {
-        let Some(inode) = inode_of(from, to) else { return 0 };
+        let Some(inode) = platform::socket_inode(from, to) else { return 0 };
         let socket = format!("socket:[{inode}]");
         let processes = self.lock().clone();
         let found = processes.iter().find(|(_, pid)| holds(**pid, &socket));
@@ -40,29 +39,6 @@ impl Diallers {
     fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<u64, u32>> {
         self.processes.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Looks up one TCP socket with sock_diag(7). Reading `/proc/net/tcp` can take longer than a node waits for its peer.
-fn inode_of(from: SocketAddr, to: SocketAddr) -> Option<u32> {
-    const AF_NETLINK: AddressFamily = AddressFamily::from_raw(16);
-    const NETLINK_SOCK_DIAG: u32 = 4;
-    const SOCK_DIAG_BY_FAMILY: [u8; 2] = 20_u16.to_ne_bytes();
-    let (SocketAddr::V4(from), SocketAddr::V4(to)) = (from, to) else { return None };
-    #[rustfmt::skip]
-    let request: &[&[u8]] = &[
-        &72_u32.to_ne_bytes(), &SOCK_DIAG_BY_FAMILY, &1_u16.to_ne_bytes(), &[0; 8], // nlmsghdr, NLM_F_REQUEST
-        &[2, 6, 0, 0], &[0xff; 4],                                                  // IPv4, TCP, any state
-        &from.port().to_be_bytes(), &to.port().to_be_bytes(),
-        &from.ip().octets(), &[0; 12], &to.ip().octets(), &[0; 12],
-        &[0; 4], &[0xff; 8],                                                        // any interface, no cookie
-    ];
-    let protocol = NETLINK_SOCK_DIAG.try_into().ok().map(Protocol::from_raw);
-    let kernel = socket(AF_NETLINK, SocketType::DGRAM, protocol).ok()?;
-    rustix::io::write(&kernel, &request.concat()).ok()?;
-    let mut reply = [0_u8; 88];
-    rustix::io::read(&kernel, &mut reply[..]).ok()?;
-    // The inode is the last field of `inet_diag_msg`.
-    (reply[4..6] == SOCK_DIAG_BY_FAMILY).then_some(u32::from_ne_bytes(*reply.last_chunk()?))
 }
 
 fn holds(pid: u32, socket: &str) -> bool {

@@ -1,6 +1,6 @@
 //! Authorization at the admin port.
 //!
-//! With TLS, the certificate gives the caller's name and role. In plain text, any caller may do anything under any name.
+//! With TLS, the certificate gives the caller's name and role. In plain text, any caller whom the port admits may do anything under any name.
 
 use crate::operations::{Summary, summarize};
 use crate::tenancy::TENANT_METHODS;

@@ -92,7 +92,7 @@ fn missing_guards(state: &Ownership) -> impl Iterator<Item = Condition> {
     state.nodes().iter().filter(|(_, node)| node.is_up()).filter_map(|(&id, _)| {
         let guard = state.missing_guard(id, &state.profile(id).chain)?;
         let what = format!("node {id} takes no switch, because it lacks the guard {guard}");
-        let next = "add that application to its apps.chain; to remove a guard, first run it everywhere with guards=False";
+        let next = "give all nodes the same apps.chain; to remove a guard without a pause, first run it everywhere with guards=False";
         Some(Warning::GuardMissing.with(what, next))
     })
 }

@@ -16,6 +16,8 @@ pub struct Accepted {
     pub(super) wire: Box<dyn Wire>,
     /// The client.
     pub caller: Caller,
+    /// Whether its user is refused. Such a connection stays pending, and is only told so.
+    pub is_refused: bool,
     connection: Connection,
     is_http2: bool,
     /// Set until the connection is admitted.
@@ -47,16 +49,22 @@ impl From<&Caller> for Principal {
 }
 
 impl Accepted {
-    pub(super) fn new(transport: Transport, connection: Connection, eviction: Eviction) -> Self {
+    pub(super) fn new(
+        transport: Transport,
+        connection: Connection,
+        eviction: Eviction,
+        is_refused: bool,
+    ) -> Self {
         let (is_http2, wire, identity) = match transport {
             Transport::Plain(stream) => (false, Box::new(stream) as Box<dyn Wire>, None),
             Transport::Secured(stream, identity) => {
                 (stream.agreed_on(H2), stream as Box<dyn Wire>, Some(identity))
             }
         };
-        let pending = identity.is_none().then_some(Pending { eviction, missing: PREFACE.len() });
+        let missing = if is_refused { usize::MAX } else { PREFACE.len() };
+        let pending = identity.is_none().then_some(Pending { eviction, missing });
         let caller = Caller { address: connection.address(), identity };
-        Self { wire, caller, connection, is_http2, pending }
+        Self { wire, caller, is_refused, connection, is_http2, pending }
     }
 
     /// Returns whether TLS negotiated HTTP/2, in which case the server sends first.

@@ -2,6 +2,7 @@
 
 use super::accepted::Accepted;
 use crate::listener::{Connection, Eviction, Listener, Transport};
+use baton_config::Port;
 use baton_pki::tls::ServerSettings;
 use consensus::Tasks;
 use platform::net::{TcpListener, TcpStream};
@@ -44,8 +45,8 @@ where
     ReceiverStream::new(connections).filter_map(reregister).chain(end.filter_map(|()| None))
 }
 
-/// A connection after its handshake.
-type Arrival = (Transport, Connection, Eviction);
+/// A connection after its handshake, and whether its user is refused.
+type Arrival = (Transport, Connection, Eviction, bool);
 
 async fn handle(
     stream: TcpStream,
@@ -54,22 +55,31 @@ async fn handle(
     tls: Option<ServerSettings>,
     server: mpsc::Sender<Arrival>,
 ) {
-    match connection.handshake(stream, &mut eviction, tls, FIRST_BYTE_TIMEOUT).await {
-        // Sending fails only if the server has stopped.
-        Ok(transport) => drop(server.send((transport, connection, eviction)).await),
-        Err(why) => connection.refuse(&why),
+    let transport = match connection.handshake(stream, &mut eviction, tls, FIRST_BYTE_TIMEOUT).await
+    {
+        Ok(transport) => transport,
+        Err(why) => return connection.refuse(&why),
+    };
+    let refusal = match &transport {
+        Transport::Plain(stream) => connection.check_user(stream).await.err(),
+        Transport::Secured(..) => None,
+    };
+    refusal.iter().for_each(|why| connection.refuse(why));
+    // A person is told why. Sending fails only if the server has stopped.
+    if refusal.is_none() || connection.port() == Port::Admin {
+        drop(server.send((transport, connection, eviction, refusal.is_some())).await);
     }
 }
 
 fn reregister(
-    (mut transport, connection, eviction): Arrival,
+    (mut transport, connection, eviction, is_refused): Arrival,
 ) -> Option<Result<Accepted, Infallible>> {
     let address = connection.address();
     if let Err(error) = transport.reregister() {
         tracing::warn!(%address, %error, "cannot move a connection to its runtime");
         return None;
     }
-    Some(Ok(Accepted::new(transport, connection, eviction)))
+    Some(Ok(Accepted::new(transport, connection, eviction, is_refused)))
 }
 
 /// HTTP/2 clients send first in plain text (RFC 9113 §3.4). After this time a silent connection goes to the server anyway.

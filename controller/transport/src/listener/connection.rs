@@ -13,7 +13,7 @@ use tokio::time::{Sleep, sleep};
 /// A connection: pending until the client has identified itself, then admitted. Dropping it frees its slot.
 #[derive(Debug)]
 pub struct Connection {
-    listener: Arc<Listener>,
+    pub(super) listener: Arc<Listener>,
     address: SocketAddr,
     id: ConnectionId,
     slot: OnceLock<OwnedSemaphorePermit>,
@@ -36,7 +36,7 @@ impl Connection {
         self.address
     }
 
-    pub(super) fn port(&self) -> Port {
+    pub(crate) fn port(&self) -> Port {
         self.listener.port
     }
 

@@ -23,6 +23,7 @@ mod refused;
 mod scheduler;
 #[cfg(test)]
 mod tests;
+mod users;
 
 pub use connection::{Connection, Eviction};
 pub use handshake::Transport;
@@ -40,6 +41,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
@@ -55,6 +57,8 @@ pub struct Listener {
     /// `None` for a port without access control.
     audit: Option<Audit>,
     refusals: RefusalLog,
+    /// Whether only programs on this machine reach the port.
+    is_loopback: AtomicBool,
 }
 
 /// The connection limits of a listener.
@@ -89,6 +93,7 @@ impl Listener {
             metrics,
             audit,
             refusals: RefusalLog::default(),
+            is_loopback: AtomicBool::new(false),
         })
     }
 
@@ -98,6 +103,7 @@ impl Listener {
         socket: TcpListener,
         handle: impl Fn(TcpStream, Connection, Eviction) -> F,
     ) {
+        self.is_loopback.store(socket.is_loopback(), Ordering::Relaxed);
         let socket = match socket.reregister() {
             Ok(socket) => socket,
             Err(error) => {
@@ -136,7 +142,7 @@ impl Listener {
         let Some(audit) = &self.audit else { return };
         match why {
             Refused::Tls(why) => audit.connection_refused(address, self.port, why),
-            Refused::Crowded | Refused::Full(_) => {
+            Refused::Crowded | Refused::Full(_) | Refused::User { .. } => {
                 audit.refused(
                     &Principal::at(address),
                     "connect",

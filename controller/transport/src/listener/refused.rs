@@ -26,6 +26,14 @@ pub enum Refused {
     /// The handshake of the port's protocol failed.
     #[error("handshake failed: {0}")]
     Greeting(String),
+    /// Another user of this machine has connected to a plain port on loopback.
+    #[error("this port admits only root, the node's user and the group {group}, and not {who}")]
+    User {
+        /// The client's user.
+        who: String,
+        /// The node's group.
+        group: String,
+    },
     /// The TLS handshake failed, or the certificate is not for this port.
     #[error(transparent)]
     Tls(#[from] tls::Refused),
@@ -40,6 +48,7 @@ impl Refused {
             Self::Full(_) => "full",
             Self::Gone => "gone",
             Self::Greeting(_) => "greeting",
+            Self::User { .. } => "user",
             Self::Tls(tls::Refused::Silent(_) | tls::Refused::Handshake(_)) => "handshake",
             Self::Tls(tls::Refused::Nobody(_) | tls::Refused::Stranger(_)) => "certificate",
         }
@@ -49,7 +58,7 @@ impl Refused {
     fn is_alarming(&self) -> bool {
         match self {
             Self::Late | Self::Gone | Self::Tls(tls::Refused::Silent(_)) => false,
-            Self::Crowded | Self::Full(_) | Self::Greeting(_) => true,
+            Self::Crowded | Self::Full(_) | Self::Greeting(_) | Self::User { .. } => true,
             Self::Tls(
                 tls::Refused::Handshake(_) | tls::Refused::Nobody(_) | tls::Refused::Stranger(_),
             ) => true,

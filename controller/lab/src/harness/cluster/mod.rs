@@ -530,7 +530,7 @@ impl Cluster {
     }
 
     /// Returns where `node` listens for HTTP.
-    pub(crate) fn http_address(&self, node: u64) -> SocketAddr {
+    pub fn http_address(&self, node: u64) -> SocketAddr {
         self.nodes[&node].listen.http
     }
 }
