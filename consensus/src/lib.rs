@@ -82,7 +82,8 @@ pub use status::{Absence, Leader, Member, Status};
 pub use store::{
     Archive, ArchiveError, Damage, Flaw, IdentityError, KeptState, Observer, Origin, RESERVE_BYTES,
     Replacement, RestoreError, Revision, SeenFiles, StateChange, StoreError, check_members,
-    check_restore, diverged_in, free_bytes, read_lineage, restore, set_aside_in, write_lineage,
+    check_restore, diverged_in, free_bytes, read_lineage, restore, set_aside_in, take_record,
+    write_lineage, write_record,
 };
 pub use tasks::Tasks;
 pub use votes::MAX_VOTERS;

@@ -6,8 +6,8 @@
 use crate::consensus::{Consensus, StartError};
 use crate::core::Core;
 use crate::store::{
-    Archive, DataLevel, DirLock, Disk, Identity, KeptState, Origin, SnapshotFile, Space, aside,
-    check_fit,
+    Archive, DataLevel, DirLock, Disk, Identity, KeptState, Origin, SnapshotFile, Space,
+    StoreError, aside, check_fit, intact_beginning,
 };
 use crate::types::{Entry, LogId};
 use openraft::EntryPayload;
@@ -74,6 +74,30 @@ impl Archive {
         let mut state = file.state()?.unwrap_or_default();
         let last = replay(&mut state, file.covers(), log.entries.into_values());
         Ok(last.map(|last| archive(cluster, last, saved_at_ms, state)))
+    }
+
+    /// Does the same, but takes the intact beginning of damaged data. It then also says what is left out.
+    pub fn of_damaged_directory(
+        dir: &Path,
+        saved_at_ms: u64,
+    ) -> Result<Option<(Self, Option<String>)>, StartError> {
+        let damage = match Self::of_directory(dir, saved_at_ms) {
+            Err(StartError::Store(StoreError::Damaged(damage))) => damage,
+            whole => return whole.map(|found| found.map(|archive| (archive, None))),
+        };
+        let (_lock, cluster) =
+            (DirLock::take(dir)?, Identity::cluster_in(dir)?.unwrap_or_default());
+        let snapshot = SnapshotFile::open(dir, Space::of(dir));
+        let snapshot = snapshot.and_then(|file| Ok((file.covers(), file.state()?)));
+        let ((covered, state), log) = (snapshot.unwrap_or_default(), intact_beginning(dir)?);
+        let mut state = state.unwrap_or_default();
+        // Entries are of no use without all earlier ones.
+        let follows = log.purged.map(|it| it.index) <= covered.map(|it| it.index);
+        let last = replay(&mut state, covered, log.entries.into_values().filter(|_| follows));
+        let Some(last) = last else { return Err(StoreError::Damaged(damage).into()) };
+        let left_out =
+            format!("any changes after entry {} of the log, because of {damage}", last.index);
+        Ok(Some((archive(cluster, last, saved_at_ms, state), Some(left_out))))
     }
 }
 

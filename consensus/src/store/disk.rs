@@ -190,6 +190,27 @@ impl Disk {
     }
 }
 
+/// Returns what precedes the first damaged record of the log under `dir`. It works on a copy, because sled overwrites what follows.
+pub(crate) fn intact_beginning(dir: &Path) -> Result<LogData, StoreError> {
+    let (path, copy) = (dir.join(FOLDER), dir.join(COPY));
+    let _ = std::fs::remove_dir_all(&copy);
+    // Without its index and its settings, sled replays its file as far as that is intact.
+    let copied =
+        std::fs::create_dir(&copy).and_then(|()| std::fs::copy(path.join(FILE), copy.join(FILE)));
+    let read = copied.map(|_| {
+        let mut log = LogData::default();
+        let _ = guarded(|| -> Result<(), StoreError> {
+            let db = open_sled(&copy).map_err(|e| engine_error(&copy, e))?;
+            let reader = Reader { db: &db, path: &copy };
+            log.purged = reader.get(PURGED)?;
+            reader.read_entries(log.purged, &mut log.entries)
+        });
+        log
+    });
+    let _ = std::fs::remove_dir_all(&copy);
+    read.map_err(StoreError::io(&path))
+}
+
 /// Reads and verifies all records.
 struct Reader<'a> {
     db: &'a sled::Db,
@@ -204,14 +225,18 @@ impl Reader<'_> {
             return Err(self.damage(record, Flaw::Missing));
         }
         let purged: Option<LogId> = self.get(PURGED)?;
-        let entries = self.entries(purged)?;
+        let mut entries = BTreeMap::new();
+        self.read_entries(purged, &mut entries)?;
         let vote = self.get(VOTE)?;
         let committed = self.get(COMMITTED)?;
         Ok((LogData { vote, committed, purged, entries }, commit))
     }
 
-    fn entries(&self, purged: Option<LogId>) -> Result<BTreeMap<u64, Entry>, StoreError> {
-        let mut entries = BTreeMap::new();
+    fn read_entries(
+        &self,
+        purged: Option<LogId>,
+        entries: &mut BTreeMap<u64, Entry>,
+    ) -> Result<(), StoreError> {
         let mut before = purged;
         for item in self.db.scan_prefix([LOG]) {
             let (key, value) = item.map_err(|e| engine_error(self.path, e))?;
@@ -233,7 +258,7 @@ impl Reader<'_> {
             before = Some(entry.log_id);
             entries.insert(found, entry);
         }
-        Ok(entries)
+        Ok(())
     }
 
     fn get<T: DeserializeOwned>(&self, key: &[u8]) -> Result<Option<T>, StoreError> {
@@ -333,6 +358,7 @@ const MIN_PREALLOCATED: u64 = 64 << 10;
 
 pub(super) const FOLDER: &str = "log";
 pub(super) const FILE: &str = "db";
+const COPY: &str = "log.copy";
 
 #[cfg(test)]
 mod tests {

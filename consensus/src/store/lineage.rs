@@ -1,6 +1,8 @@
-//! The file in which a restore leaves its lineage. It is one [`record`].
+//! Files that are one [`record`], such as that in which a restore leaves its lineage.
 
 use super::{Damage, StoreError, file, record};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use state::{Level, Lineage};
 use std::io;
 use std::path::Path;
@@ -13,10 +15,31 @@ pub fn write_lineage(dir: &Path, lineage: &Lineage) -> io::Result<()> {
 
 /// Returns the lineage in a data directory; `None` if no restore has made that directory.
 pub fn read_lineage(dir: &Path) -> Result<Option<Lineage>, StoreError> {
-    let path = dir.join(FILE);
+    read(dir, FILE)
+}
+
+/// Leaves a value for the node's next start, in the file `name`.
+pub fn write_record(dir: &Path, name: &str, value: &impl Serialize) -> io::Result<()> {
+    let record = record::seal(Level::NEWEST, name.as_bytes(), value).map_err(io::Error::other)?;
+    file::replace(&dir.join(name), &[&record])
+}
+
+/// Reads such a value, and removes its file for good.
+pub fn take_record<T: DeserializeOwned>(dir: &Path, name: &str) -> Result<Option<T>, StoreError> {
+    let (value, path) = (read(dir, name)?, dir.join(name));
+    if value.is_some() {
+        std::fs::remove_file(&path)
+            .and_then(|()| file::sync_dir(dir))
+            .map_err(StoreError::io(&path))?;
+    }
+    Ok(value)
+}
+
+fn read<T: DeserializeOwned>(dir: &Path, name: &str) -> Result<Option<T>, StoreError> {
+    let path = dir.join(name);
     let stored = file::read(&path).map_err(StoreError::io(&path))?;
-    let lineage = stored.map(|bytes| record::unseal(FILE.as_bytes(), &bytes)).transpose();
-    Ok(lineage.map_err(|flaw| Damage { path, record: "the lineage".to_owned(), flaw })?)
+    let value = stored.map(|bytes| record::unseal(name.as_bytes(), &bytes)).transpose();
+    Ok(value.map_err(|flaw| Damage { path, record: format!("the {name}"), flaw })?)
 }
 
 const FILE: &str = "lineage";

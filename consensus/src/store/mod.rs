@@ -37,11 +37,11 @@ mod writer;
 
 pub use archive::{Archive, ArchiveError, Origin};
 pub use aside::{KeptState, Replacement, diverged_in, set_aside_in};
-pub(crate) use disk::{Disk, LogData};
+pub(crate) use disk::{Disk, LogData, intact_beginning};
 pub use identity::IdentityError;
 pub(crate) use identity::{DirLock, Identity};
 pub(crate) use level::DataLevel;
-pub use lineage::{read_lineage, write_lineage};
+pub use lineage::{read_lineage, take_record, write_lineage, write_record};
 pub(crate) use log::Log;
 pub use machine::{Observer, Revision, StateChange};
 pub(crate) use machine::{Replica, SharedState};
@@ -115,8 +115,9 @@ pub(crate) fn check_fit(
 pub enum StoreError {
     /// A record is not what was written.
     #[error(
-        "{0}; the node does not start. Move the data directory away and let this machine join again \
-         with a node id that was never used: a node that forgot its votes must not come back as itself"
+        "{0}; the node does not start. If the cluster has its majority, move the data directory away and let this machine join \
+         again with a node id that was never used: a node that forgot its votes must not come back as itself. Otherwise take \
+         what is intact: baton snapshot recover --config FILE"
     )]
     Damaged(#[from] Damage),
     /// A later release wrote it, in a form that this build does not know.

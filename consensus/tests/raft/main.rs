@@ -1,6 +1,7 @@
 //! Whole clusters, tested through the public interface.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on panics")]
 
+mod damage;
 mod divergence;
 mod harness;
 mod kill;

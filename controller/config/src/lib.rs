@@ -23,7 +23,7 @@ mod timing;
 mod volume;
 
 pub use apps::{App, Apps};
-pub use backup::Backup;
+pub use backup::{Backup, BackupSection};
 pub use baton_pki::port::Port;
 pub use error::ConfigError;
 pub use file::{File, LogFormat};
@@ -97,7 +97,7 @@ pub struct Config {
     /// Users' applications.
     pub apps: Apps,
     /// Periodic snapshots, if the node saves any.
-    pub backup: Option<Backup>,
+    pub backup: BackupSection,
     /// The files with every migration.
     pub history: History,
     /// Whether migrations may run by protocols that lose packet-ins.
@@ -350,7 +350,7 @@ impl TryFrom<File> for Config {
                 has_random_service: file.lab.random_service,
                 ..Apps::of(file.apps, file.lab.capacity)?
             },
-            backup: Backup::of(file.backup)?,
+            backup: file.backup.checked()?,
             history: file.history.checked()?,
             unsafe_protocols: file.lab.unsafe_protocols,
             log: Log::try_from(file.log)?,

@@ -34,9 +34,11 @@ impl Ovsdb {
         }
         let listen = address(section.listen.as_deref(), others, tls)
             .map_err(|problem| ConfigError::new("ovsdb.listen", problem))?;
-        if let Some(mode) = section.fail_mode.as_ref().filter(|mode| *mode != "secure") {
+        if let Some(mode) =
+            section.fail_mode.as_ref().filter(|mode| !["secure", "keep"].contains(&mode.as_str()))
+        {
             let problem =
-                format!("must be \"secure\", not {mode:?}; leave it out to keep each bridge's own");
+                format!("must be \"secure\", or \"keep\" for each bridge's own, not {mode:?}");
             return Err(ConfigError::new("ovsdb.fail_mode", problem));
         }
         let time = |key, value: Option<usize>, min| {
@@ -44,7 +46,7 @@ impl Ovsdb {
         };
         // Open vSwitch uses no shorter times for a controller.
         let settings = ovsdb::Settings {
-            secure: section.fail_mode.is_some(),
+            secure: section.fail_mode.as_deref() != Some("keep"),
             inactivity_probe_ms: time(
                 "ovsdb.inactivity_probe_ms",
                 section.inactivity_probe_ms,
@@ -75,6 +77,20 @@ fn address(text: Option<&str>, others: &Listen, tls: &Tls) -> Result<SocketAddr,
 #[cfg(test)]
 mod tests {
     use crate::Config;
+
+    #[test]
+    fn managed_bridges_become_secure_unless_they_are_to_keep_their_mode() {
+        let is_secure = |more| {
+            let text = format!(
+                "node = {{ id = 1, data_dir = 'd' }}\n[ovsdb]\nlisten = '127.0.0.1:1'\n{more}"
+            );
+            Config::parse("node.toml", &text, []).unwrap().1.ovsdb.unwrap().settings.secure
+        };
+        assert_eq!(
+            ["", "fail_mode = 'secure'", "fail_mode = 'keep'"].map(is_secure),
+            [true, true, false]
+        );
+    }
 
     #[test]
     fn mistakes_name_their_key() {

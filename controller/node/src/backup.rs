@@ -48,7 +48,8 @@ pub(crate) fn keep_former(node: NodeId, backup: &Backup) {
 pub(crate) async fn run(node: NodeId, backup: Backup, consensus: Consensus, alarms: Alarms) {
     let folder = Folder::of(node, backup);
     // A restart neither delays the next snapshot, nor displaces an old one.
-    let mut pause = folder.backup.interval.saturating_sub(folder.newest_age(consensus.cluster()));
+    let due = folder.backup.interval.saturating_sub(folder.newest_age(consensus.cluster()));
+    let mut pause = due.max(folder.backup.delay);
     loop {
         sleep(pause).await;
         pause = folder.backup.interval.min(RETRY_INTERVAL);
@@ -169,7 +170,12 @@ mod tests {
     #[test]
     fn only_the_files_of_the_own_cluster_are_rotated() {
         let dir = tempfile::tempdir().unwrap();
-        let backup = Backup { dir: dir.path().to_owned(), interval: Duration::ZERO, keep: 2 };
+        let backup = Backup {
+            dir: dir.path().to_owned(),
+            interval: Duration::ZERO,
+            keep: 2,
+            delay: Duration::ZERO,
+        };
         let folder = Folder::of(NodeId(1), backup);
         for (saved_at_ms, cluster) in (1..).zip([7, 7, 7, 8, 8, 8]) {
             let origin = Origin { cluster, applied: 1, term: 1, saved_at_ms };
@@ -182,7 +188,12 @@ mod tests {
     #[test]
     fn the_files_from_before_a_lost_disk_are_rotated() {
         let dir = tempfile::tempdir().unwrap();
-        let backup = Backup { dir: dir.path().to_owned(), interval: Duration::ZERO, keep: 2 };
+        let backup = Backup {
+            dir: dir.path().to_owned(),
+            interval: Duration::ZERO,
+            keep: 2,
+            delay: Duration::ZERO,
+        };
         let mut state = Ownership::default();
         for disk in 1..=4 {
             let naming = Naming { name: "a".to_owned(), disk };

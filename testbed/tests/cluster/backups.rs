@@ -51,6 +51,36 @@ async fn one_survivor_founds_a_cluster_with_all_that_was_declared() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
+async fn a_lone_node_keeps_snapshots_and_recovers_all_before_a_damaged_record() {
+    let options = Options { nodes: 1, ..configured("[backup]\ninterval_ms = 1000\n") };
+    let mut lab = start_with(1, options).await;
+    let (data, config) = (lab.cluster.data(1), text(&lab.cluster.configuration(1)));
+    for (priority, name) in [(1, "early"), (2, "the-last-flow")] {
+        let add = format!("flow add s1 priority={priority},tcp,actions=drop --name {name}");
+        expect(&lab.cluster, &add, DONE).await;
+    }
+    let kept = || fs::read_dir(data.join("snapshots")).map_or(0, Iterator::count);
+    until("three snapshots", async || ensure(kept() == 3, kept())).await;
+    lab.cluster.stop(1).await.unwrap();
+    let mut bytes = fs::read(data.join("log/db")).unwrap();
+    let at = bytes.windows(13).position(|it| it == b"the-last-flow").unwrap();
+    bytes[at] ^= 1;
+    fs::write(data.join("log/db"), bytes).unwrap();
+
+    lab.cluster.run(1).unwrap();
+    assert!(!lab.cluster.ended(1).await.unwrap());
+    assert!(lab.cluster.log_tail(1).contains("baton snapshot recover"));
+    let recovered =
+        expect(&lab.cluster, &format!("snapshot recover --config {config}"), DONE).await;
+    assert!(recovered.json["left_out"].to_string().contains("after entry"), "{recovered}");
+    lab.cluster.run(1).unwrap();
+    lab.settled().await.unwrap();
+    let flows = expect(&lab.cluster, "flow list", DONE).await.stdout;
+    assert!(flows.contains("early") && !flows.contains("last"), "{flows}");
+}
+
 fn text(path: &Path) -> String {
     path.to_str().unwrap().to_owned()
 }

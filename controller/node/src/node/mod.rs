@@ -236,8 +236,8 @@ async fn serve(
         Arc::clone(&discovery),
     );
     drop(log_runtime);
-    if let Some(settings) = config.backup.as_ref().filter(|_| !consensus.has_data()) {
-        backup::keep_former(id, settings);
+    if !consensus.has_data() {
+        backup::keep_former(id, &config.backup.beside(&config.data_dir));
     }
     let objection = consensus.may_found().then(|| traces::objection(&config)).flatten();
     if let Some(objection) = &objection {
@@ -407,9 +407,8 @@ async fn serve(
     );
     crate::apps::central::start(&log, &registry, &peers);
     crate::apps::services::start(&member, &registry, &config.flow_tables);
-    if let Some(settings) = config.backup.clone() {
-        tasks.spawn("backups", backup::run(id, settings, consensus.clone(), alarms.clone()));
-    }
+    let settings = config.backup.beside(&config.data_dir);
+    tasks.spawn("backups", backup::run(id, settings, consensus.clone(), alarms.clone()));
     tasks.spawn("names of nodes", update_roster(log.clone(), security.roster()));
     tasks.spawn(
         "certificate expiry",

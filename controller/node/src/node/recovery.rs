@@ -33,6 +33,8 @@ pub struct Recovery {
     pub objections: Vec<String>,
     /// The peer addresses of the other nodes whose data could not be compared.
     pub unanswered: Vec<String>,
+    /// What the node's own data lacks because it is damaged.
+    pub left_out: Option<String>,
     runs: bool,
 }
 
@@ -57,8 +59,13 @@ impl Recovery {
     /// Compares the source with this node's data, and with all nodes that answer.
     pub async fn check(config: Config, snapshot: Option<Archive>) -> Result<Self, RecoveryError> {
         let security = Security::load(&config).map_err(unchanged)?;
-        let (own, runs) = match Archive::of_directory(&config.data_dir, unix_ms()) {
-            Ok(own) => (own, false),
+        let mut left_out = None;
+        let (own, runs) = match Archive::of_damaged_directory(&config.data_dir, unix_ms()) {
+            Ok(Some((own, lost))) => {
+                left_out = lost.filter(|_| snapshot.is_none());
+                (Some(own), false)
+            }
+            Ok(None) => (None, false),
             Err(StartError::Identity(IdentityError::InUse(_))) => (None, true),
             Err(error @ StartError::Identity(IdentityError::AnothersDirectory { .. })) => {
                 return Err(unchanged(error));
@@ -100,7 +107,7 @@ impl Recovery {
         let clusters = found.into_values().flatten();
         let replaced =
             clusters.flat_map(|other| [vec![other.cluster], other.ancestors].concat()).collect();
-        Ok(Self { config, security, snapshot, replaced, objections, unanswered, runs })
+        Ok(Self { config, security, snapshot, replaced, objections, unanswered, left_out, runs })
     }
 
     /// Replaces the node's data. Returns its number, and where its former data is now.
@@ -114,7 +121,9 @@ impl Recovery {
         let dir = config.data_dir.clone();
         let replacement = Replacement::begin(&dir).map_err(unchanged)?;
         let source = match snapshot {
-            None => Archive::of_directory(&dir, unix_ms()).map_err(unchanged)?,
+            None => Archive::of_damaged_directory(&dir, unix_ms())
+                .map_err(unchanged)?
+                .map(|(own, _)| own),
             snapshot => snapshot,
         };
         let mut source = source.ok_or(RecoveryError::NoData(dir))?;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 pub(super) fn objection(config: &Config) -> Option<String> {
     let mut traces = consensus::set_aside_in(&config.data_dir);
     traces.extend(backup::found_in(&consensus::KeptState::Deleted.folder(&config.data_dir)));
-    traces.extend(config.backup.iter().flat_map(|backup| backup::found_in(&backup.dir)));
+    traces.extend(backup::found_in(&config.backup.beside(&config.data_dir).dir));
     let (path, cluster) = traces.iter().rfind(|(_, id)| !config.abandoned.contains(id))?;
     let all = BTreeSet::from_iter(traces.iter().map(|(_, id)| format!("{id:x}")));
     let (path, all) = (path.display(), Vec::from_iter(all));

@@ -13,7 +13,7 @@ use serde::Serialize;
 use std::path::{Path, PathBuf};
 
 pub(super) fn recover(common: &Common, args: &Recover) -> Result<(), Failure> {
-    let archive = args.file.as_deref().map(read_source).transpose()?;
+    let (archive, left_out) = args.file.as_deref().map(read_source).transpose()?.unzip();
     let (_, config) = Config::load_to_join(&args.config).map_err(|error| config::wrong(&error))?;
     if args.rejoin && config.by_name.is_none() {
         let why = "only nodes with node.name join by themselves";
@@ -49,6 +49,7 @@ pub(super) fn recover(common: &Common, args: &Recover) -> Result<(), Failure> {
         overruled,
         unanswered,
         snapshot,
+        left_out: left_out.flatten().or(recovery.left_out.clone()),
     };
     if !args.dry_run {
         let record =
@@ -64,11 +65,12 @@ pub(super) fn recover(common: &Common, args: &Recover) -> Result<(), Failure> {
     Ok(())
 }
 
-fn read_source(path: &Path) -> Result<Archive, Failure> {
+/// Also returns what a damaged data directory lacks.
+fn read_source(path: &Path) -> Result<(Archive, Option<String>), Failure> {
     if !path.is_dir() {
-        return read(path, NOT_RECOVERED);
+        return Ok((read(path, NOT_RECOVERED)?, None));
     }
-    let archive = Archive::of_directory(path, unix_ms());
+    let archive = Archive::of_damaged_directory(path, unix_ms());
     let archive = archive.map_err(|error| failure(RecoveryError::Unchanged(error.to_string())))?;
     archive.ok_or_else(|| failure(RecoveryError::NoData(path.to_owned())))
 }
@@ -95,12 +97,14 @@ struct Recovered {
     overruled: Vec<String>,
     unanswered: Vec<String>,
     snapshot: Option<Summary>,
+    left_out: Option<String>,
 }
 
 impl Recovered {
     fn text(&self) -> String {
         let mut text = self.snapshot.as_ref().map(Summary::text).unwrap_or_default();
         text.extend(self.overruled.iter().map(|objection| format!("overruled: {objection}\n")));
+        text.extend(self.left_out.iter().map(|what| format!("left out: {what}\n")));
         if !self.unanswered.is_empty() {
             text += &format!(
                 "warning: no answer from {}; the new cluster lacks any newer flows, access rules and other changes that are stored there\n",
