@@ -10,7 +10,7 @@ from dpkt.ip import IP
 
 SAMPLES = 10
 
-app = App()
+app = App(guards=False)
 
 
 @app.on_gained

@@ -10,7 +10,7 @@ from dpkt.udp import UDP
 KNOCKS = (7001, 7002, 7003)
 OPEN_FOR_S = 3_600
 
-app = App(guards=True)
+app = App()
 
 
 @app.on_gained

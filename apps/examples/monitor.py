@@ -4,7 +4,7 @@ from typing import Any
 
 from baton.app import App, Switch
 
-app = App()
+app = App(guards=False)
 
 
 @app.on_gained

@@ -16,7 +16,7 @@ ADDRESS, MAC = "10.0.0.200", bytes.fromhex("0200000000c8")
 UPLINK, ROUTER = 1, "00:00:00:00:00:01"
 PORTS = range(20_000, 60_000)
 
-app = App(durable=True, guards=True)
+app = App(durable=True)
 
 
 @app.on_gained

@@ -11,7 +11,7 @@ from dpkt.tcp import TCP, TH_ACK, TH_SYN
 
 WINDOW_S = 10
 
-app = App(guards=True)
+app = App()
 
 
 @app.on_gained

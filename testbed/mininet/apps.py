@@ -11,7 +11,7 @@ Ends with one JSON object; exits 0 only if all is well.
 # scenario(long, busy, tls): versions
 # scenario(long, busy, tls): examples
 # scenario(long, busy, tls): started
-# scenario(short, busy): absent agenda
+# scenario(short, busy): absent agenda defaults
 # scenario(long, busy, tls): python rust --migrations 1000 --kills 50
 
 import argparse
@@ -75,7 +75,7 @@ def changed(switch):
 GUARD = """
 import os
 from baton.app import App
-app = App(guards=True)
+app = App()
 app.on_gained(lambda switch: switch.flow("icmp,actions=controller"))
 print(os.getpid())
 """
@@ -94,6 +94,21 @@ def fire(copy, name):
     copy.state["count"] = copy.state.get("count", 0) + 1
     copy.at(1).flow("udp,tp_dst=7,actions=drop")
 """
+FILTER = """
+import os, time
+from baton.app import PASS, App
+app = App()
+app.on_gained(lambda switch: switch.flow("priority=100,icmp,actions=controller"))
+
+@app.on_packet
+def look(switch, packet):
+    switch.state["seen"] = True
+    if b"slow" in packet.data:
+        time.sleep(1.5)
+    if b"exit" in packet.data:
+        os._exit(1)
+    return PASS
+"""
 UPGRADE = """
 @app.on_upgrade
 def upgrade(switch, version):
@@ -102,7 +117,7 @@ def upgrade(switch, version):
 
 
 def main():
-    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started, absent, agenda)}
+    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started, absent, agenda, defaults)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=list(parts))
     parser.add_argument("--migrations", type=int, default=30)
@@ -298,6 +313,38 @@ def absent(_):
     return "ok"
 
 
+def defaults(_):
+    """An event that ends instances costs only itself, a conversion that fails leaves the old version, and blocks return first."""
+    file = Path(tempfile.mkdtemp(), "filter.py")
+    file.write_text(FILTER)
+    with network(file, EXAMPLES / "firewall.py", topo=SingleSwitchTopo(3)) as net:
+        h1, h3, cluster = net["h1"], net["h3"], net.cluster
+        wait_until("the filter", lambda: "icmp" in net["s1"].dpctl("dump-flows", "table=0") and not lost(h1, "10.0.0.2", 1))
+        for count, word in enumerate((b"slow", b"exit"), 1):
+            settle(cluster)
+            others = h1.popen("ping -n -c 20 -i 0.1 -w 40 10.0.0.2".split(), text=True)
+            assert " 0 received" in h1.cmd(f"ping -n -c 1 -W 0.1 -p {word.hex()} 10.0.0.2")
+            said = others.communicate()[0]
+            assert all(f"icmp_seq={number} " in said for number in range(1, 21)), said
+            wait_until("one failed event", lambda count=count: sum(it["errors"] for it in cluster.ask("app", "list")["apps"]) == count)
+        settle(cluster)
+        file.write_text(FILTER.replace("App()", "App(version=1)") + UPGRADE.replace("switch.state", "switch.sate"))
+        code, _, said = cluster.call("app", "reload", "filter")
+        assert code and "sate" in said and not lost(h1, "10.0.0.2", 1), said
+        file.write_text(FILTER.replace("App()", "App(version=1)") + UPGRADE)
+        cluster.ask("app", "reload", "filter")
+        assert cluster.ask("app", "state", "filter", "s1")["version"] == 1
+        assert call(net, "PUT", "firewall/blocked/10.0.0.3") == "10.0.0.3"
+        wait_until("the block", lambda: lost(h3, "10.0.0.2", 1))
+        blocked = h3.popen("ping -n -i 0.002 10.0.0.2".split(), text=True)
+        for _ in range(3):
+            net["s1"].dpctl("del-flows")
+            wait_until("forwarding", lambda: not lost(h1, "10.0.0.2", 1))
+        blocked.send_signal(signal.SIGINT)
+        assert " 0 received" in (said := blocked.communicate()[0]), said
+    return "ok"
+
+
 def received_none(host, address):
     return " 0 received" in host.cmd(f"ping -n -c 5 -i 0.2 -W 1 {address}")
 
@@ -316,8 +363,8 @@ def agenda(_):
     return "ok"
 
 
-def call(net, method):
-    request = urllib.request.Request(f"http://{net.cluster.admin.split(',')[0]}/apps/agenda/timer", method=method)
+def call(net, method, path="agenda/timer"):
+    request = urllib.request.Request(f"http://{net.cluster.admin.split(',')[0]}/apps/{path}", method=method)
     with urllib.request.urlopen(request, timeout=30) as reply:
         return json.load(reply)
 
@@ -350,13 +397,13 @@ def log_of(cluster, node):
     return Path(f"/proc/{cluster.processes[node].pid}/fd/2").read_text()
 
 
-def settle(cluster):
+def settle(cluster, delivery="exactly-once"):
     """Waits until any node may crash."""
 
     def is_ready(dpid):
         shown = cluster.ask("switch", "show", dpid)
         switch, in_step = shown["switch"], {it["node"] for it in shown["seats"] if (it["session"] or {}).get("is_in_step")}
-        return len(switch["connected"]) == 3 and len(in_step & {*switch["standbys"]}) == 2 and shown["delivery"]["in_force"] == "exactly-once"
+        return len(switch["connected"]) == 3 and len(in_step & {*switch["standbys"]}) == 2 and shown["delivery"]["in_force"] == delivery
 
     wait_until("two standbys", lambda: cluster.is_healthy() and all(map(is_ready, cluster.switches())))
 

@@ -84,6 +84,27 @@ async fn the_state_counts_each_packet_in_once_across_moves_and_a_kill() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: starts real nodes"]
+async fn the_state_outlasts_orderly_restarts_of_the_only_node() {
+    turns::wait();
+    let baton = Some(env!("CARGO_BIN_EXE_numbering").into());
+    let options = Options { nodes: 1, baton, extra: LONG_LEASES.to_owned(), ..Options::default() };
+    let mut lab = Lab::start(options, 1).await.unwrap();
+    for _ in 0..2 {
+        lab.set_rate(500);
+        lab.answers(200).await.unwrap();
+        let (before, _) = counts(&lab).await;
+        lab.cluster.stop(1).await.unwrap();
+        lab.cluster.run(1).unwrap();
+        lab.cluster.healthy().await.unwrap();
+        lab.settled().await.unwrap();
+        // The probes of that wait count too.
+        let (after, _) = counts(&lab).await;
+        assert!(after > before, "{before} frames before the restart, and {after} after it");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: starts real nodes"]
 async fn a_handler_that_hangs_costs_its_node_the_switch_and_nothing_else() {
     let lab = start_troubled().await;
     lab.set_rate(200);

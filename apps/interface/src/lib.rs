@@ -95,7 +95,7 @@ pub struct Manifest {
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 #[non_exhaustive]
 pub struct Options {
-    /// Whether the packets that applications' flows send are dropped while it is down.
+    /// Whether the packets that applications' flows send are dropped while it is down. An application that only observes clears this.
     pub guards: bool,
     /// The beginnings of the keys that the log keeps too. An event that changes one waits for the log.
     pub durable: Vec<String>,

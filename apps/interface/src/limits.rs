@@ -8,7 +8,7 @@ use openflow::{FlowMod, FlowModCommand, TableId};
 pub const MAX_NAME: usize = 64;
 /// Bytes of a key.
 pub const MAX_KEY: usize = 256;
-/// Bytes of the keys and values that one event changes.
+/// Bytes of the keys and values that one event changes. In a conversion, only the durable keys count.
 pub const MAX_CHANGES: usize = 256 << 10;
 /// Bytes of the keys and values of one application at one switch.
 pub const MAX_STATE: usize = 16 << 20;
@@ -90,10 +90,20 @@ pub fn is_name(name: &str) -> bool {
 
 /// Checks a reply to an event that found this state.
 pub fn check(reply: &Reply, state: &State) -> Result<(), Exceeded> {
+    check_conversion(reply, state, &[String::new()])
+}
+
+/// The same for the event that converts the state. It may change every key that does not begin with one of `durable`.
+pub fn check_conversion(reply: &Reply, state: &State, durable: &[String]) -> Result<(), Exceeded> {
     within(reply.commands.len(), MAX_COMMANDS, Exceeded::Commands)?;
     reply.commands.iter().try_for_each(check_command)?;
     reply.changes.iter().try_for_each(|change| check_key(&change.key))?;
-    within(reply.changes.iter().map(Change::bytes).sum(), MAX_CHANGES, Exceeded::Changes)?;
+    let is_durable = |change: &&Change| durable.iter().any(|it| change.key.starts_with(it));
+    within(
+        reply.changes.iter().filter(is_durable).map(Change::bytes).sum(),
+        MAX_CHANGES,
+        Exceeded::Changes,
+    )?;
     within(state.bytes_after(&reply.changes), MAX_STATE, Exceeded::State)
 }
 

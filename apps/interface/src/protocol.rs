@@ -34,6 +34,8 @@ pub enum Input {
         /// What has happened.
         event: Event,
     },
+    /// The next event was open when an instance ended, so the node passes it on alone. The application never gets this.
+    Alone,
     /// The switch is another node's.
     Lost(Dpid),
     /// What all switches share has changed.

@@ -33,7 +33,7 @@ impl Runner {
 
     /// Returns the application's options.
     pub fn options(&self) -> Options {
-        let mut options = Options::default();
+        let mut options = Options { guards: true, ..Options::default() };
         self.app.options(&mut options);
         Options { has_cluster_copy: self.cluster_copy.is_some(), takes_updates: true, ..options }
     }
@@ -74,6 +74,7 @@ impl Runner {
                 return (number > 0).then(|| (dpid, Reply { number, ..Reply::default() }));
             }
             Input::Shared(shared) => self.shared = shared,
+            Input::Alone => {}
             Input::Lost(dpid) => {
                 self.switches.remove(&dpid);
                 // The panic hook has reported it, and there is nothing to undo.
@@ -128,7 +129,12 @@ impl Runner {
         let app = self.cluster_copy.as_mut().filter(|_| dpid == CLUSTER).unwrap_or(&mut self.app);
         let verdict = caught(|| call(&mut **app, version, &mut switch, event))?;
         let reply = switch.into_reply(number, verdict);
-        limits::check(&reply, state)?;
+        if *event == Event::Gained && state.version != version && !state.is_empty() {
+            // The node checks the durable keys.
+            limits::check_conversion(&reply, state, &[])?;
+        } else {
+            limits::check(&reply, state)?;
+        }
         reply.changes.iter().for_each(|change| state.apply(change));
         if *event == Event::Gained {
             state.version = version;

@@ -72,9 +72,22 @@ impl Ownership {
     }
 
     /// Returns a guard that another member runs, and that the `chain` of `node` lacks. That member may be down, or removed.
+    ///
+    /// While a guard is replaced node by node, the one that has served counts, and its nodes keep the switches.
     pub fn missing_guard(&self, node: NodeId, chain: &[String]) -> Option<&String> {
-        let others = self.later.profiles.nodes.iter().filter(|(id, _)| **id != node);
-        others.flat_map(|(_, profile)| &profile.guards).find(|guard| !chain.contains(guard))
+        let all = &self.later.profiles.nodes;
+        let has_served = |guard: &&String| {
+            self.recorded_apps().any(|(dpid, app)| app == *guard && dpid != baton_app::CLUSTER)
+        };
+        let is_barred = |profile: &Profile| {
+            let guards = all.values().flat_map(|other| &other.guards);
+            guards.filter(|guard| !profile.chain.contains(guard)).any(|guard| has_served(&guard))
+        };
+        let others = all.iter().filter(|(id, _)| **id != node);
+        others.map(|(_, profile)| profile).find_map(|profile| {
+            let mut lacking = profile.guards.iter().filter(|guard| !chain.contains(guard));
+            lacking.find(|guard| has_served(guard) || !is_barred(profile))
+        })
     }
 
     /// Returns whether most members want one guest to decide, if any has named its mode. So all change the mode with one entry.

@@ -29,9 +29,9 @@ pub struct Hello {
     /// Whether Shared is to have links and hosts.
     #[prost(bool, tag = "5")]
     pub wants_network: bool,
-    /// Whether the packets that applications' flows send are dropped while it is down.
-    #[prost(bool, tag = "6")]
-    pub guards: bool,
+    /// Whether the packets that applications' flows send are dropped while it is down. Without a value, they are.
+    #[prost(bool, optional, tag = "6")]
+    pub guards: ::core::option::Option<bool>,
     /// The beginnings of the keys that the log keeps too.
     #[prost(string, repeated, tag = "7")]
     pub durable: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,

@@ -1,10 +1,11 @@
 //! The connections of users' applications to this node.
 
+use super::inbox::{Awaited, Inbox};
 use super::left::Left;
 use super::{Command, Registry};
 use baton_app::protocol::{Input, Reply};
 use baton_app::service::Service;
-use baton_app::{Manifest, Options, Request, Shared, State, limits};
+use baton_app::{Manifest, Options, Port, Request, Shared, State, limits};
 use baton_proto::admin as proto;
 use baton_proto::peer::AppResponse;
 use consensus::Consensus;
@@ -19,7 +20,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::sync::mpsc::{Sender, UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::{Sender, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 use tonic::Status;
 
@@ -102,10 +103,37 @@ pub struct Central {
 /// A connection that is to replace the one that serves.
 #[derive(Clone, Debug)]
 pub struct Successor {
+    /// What it has said of itself.
     pub manifest: Manifest,
-    options: Options,
+    /// What it has asked for.
+    pub options: Options,
     inputs: UnboundedSender<Vec<Input>>,
+    awaited: Arc<Awaited>,
     connection: u64,
+}
+
+impl Successor {
+    /// Sends inputs, whose replies take no effect.
+    pub fn send(&self, inputs: Vec<Input>) {
+        // The end of its process shows if the connection has ended.
+        let _ = self.inputs.send(inputs);
+    }
+
+    /// Returns the replies that have come since the last call.
+    pub fn take_replies(&self) -> Vec<(Dpid, Reply)> {
+        self.awaited.rehearsed.lock().as_mut().map(std::mem::take).unwrap_or_default()
+    }
+}
+
+/// What a session has of the applications' state.
+#[derive(Debug)]
+pub struct HeldState {
+    /// The switch.
+    pub dpid: Dpid,
+    /// The state of all applications.
+    pub replica: Replica,
+    /// The switch's ports.
+    pub ports: Vec<Port>,
 }
 
 /// The way to an application.
@@ -115,6 +143,7 @@ pub struct Link {
     pub presence: Presence,
     /// Each session has a bounded number of events in it, and a connection that does not read is ended.
     pub inputs: Option<UnboundedSender<Vec<Input>>>,
+    awaited: Arc<Awaited>,
     /// What its connection has asked for.
     pub options: Options,
     /// What it has been told of the cluster.
@@ -138,6 +167,7 @@ pub struct Attachment {
     registry: Arc<Registry>,
     place: usize,
     connection: u64,
+    awaited: Arc<Awaited>,
 }
 
 /// Replies of an application for one switch.
@@ -167,6 +197,7 @@ impl Apps {
             link: Mutex::new(Link {
                 presence,
                 inputs: None,
+                awaited: Arc::default(),
                 options: Options::default(),
                 shared: Arc::default(),
                 digests: [0; 2],
@@ -282,11 +313,18 @@ impl Link {
         self.presence = self.greeting.take().unwrap_or(self.presence);
     }
 
-    fn connect(&mut self, Successor { manifest, options, inputs, connection }: Successor) {
+    fn connect(&mut self, Successor { manifest, options, inputs, awaited, connection }: Successor) {
+        *awaited.rehearsed.lock() = None;
+        self.awaited = awaited;
         (self.inputs, self.current, self.options, self.why) =
             (Some(inputs), connection, options, String::new());
         self.greeting = Some(Presence::Up { connection, manifest });
-        self.send(vec![Input::Shared(Arc::clone(&self.shared))]);
+        self.send(vec![self.shared_input()]);
+    }
+
+    /// Returns what all switches share.
+    pub fn shared_input(&self) -> Input {
+        Input::Shared(Arc::clone(&self.shared))
     }
 }
 
@@ -306,7 +344,7 @@ impl Slot {
         if digests != link.digests {
             let network = network.map_or_else(|| (*link.shared).clone(), |(network, _)| network);
             (link.shared, link.digests) = (Arc::new(Shared { cluster, ..network }), digests);
-            link.send(vec![Input::Shared(Arc::clone(&link.shared))]);
+            link.send(vec![link.shared_input()]);
         }
     }
 
@@ -318,13 +356,13 @@ impl Slot {
 }
 
 impl Registry {
-    /// Connects an application; returns its end of the connection, and its inputs. An empty batch asks for a sign of life.
+    /// Connects an application; returns its end of the connection, and its inputs.
     pub fn attach(
         self: &Arc<Self>,
         name: &str,
         manifest: Manifest,
         options: Options,
-    ) -> Result<(Attachment, UnboundedReceiver<Vec<Input>>), Status> {
+    ) -> Result<(Attachment, Inbox), Status> {
         let Some(place) = self.apps.names().position(|known| known == name) else {
             let is_users = |name: &&str| self.apps.extensions.service(name).is_none();
             let known = self.apps.names().filter(is_users).collect::<Vec<_>>().join(", ");
@@ -344,36 +382,66 @@ impl Registry {
         }
         link.connections += 1;
         let ((inputs, receiver), connection) = (unbounded_channel(), link.connections);
-        let new = Successor { manifest, options, inputs, connection };
+        let awaited = Arc::<Awaited>::default();
+        *awaited.rehearsed.lock() = Some(Vec::new());
+        let inbox = Inbox::new(receiver, Arc::clone(&awaited));
+        let new =
+            Successor { manifest, options, inputs, awaited: Arc::clone(&awaited), connection };
         if is_successor {
             link.successor = Some(Some(new));
         } else {
             link.connect(new);
         }
-        Ok((Attachment { registry: Arc::clone(self), place, connection }, receiver))
+        Ok((Attachment { registry: Arc::clone(self), place, connection, awaited }, inbox))
     }
 
     /// Returns whether a switch is connected, and an application keeps this node from telling the log.
     pub fn waits_for_app(&self, dpid: Dpid) -> bool {
-        self.sessions.lock().get(&dpid).is_some_and(|it| it.shared.app_obstacle.lock().is_some())
+        let lacks_guard = self.lacks_guard.load(Ordering::Relaxed);
+        self.sessions
+            .lock()
+            .get(&dpid)
+            .is_some_and(|it| lacks_guard || it.shared.app_obstacle.lock().is_some())
     }
 
-    /// Ends a connection of an application, unless it has ended.
+    /// Ends a connection of an application, unless it has ended. An event that was alone there fails, as by an exception.
     pub fn detach(&self, place: usize, connection: u64, why: String) {
         let mut link = self.apps.slots[place].link.lock();
         if link.current == connection && link.inputs.take().is_some() {
+            if let Some((dpid, number)) = link.awaited.alone() {
+                let error = Some(format!(
+                    "an event has ended the application twice, and is dropped: {why}"
+                ));
+                let replies = vec![Reply { number, error, ..Reply::default() }];
+                // A session takes its commands before it looks at the presence. It may have ended.
+                let _ = self.post(
+                    dpid,
+                    Command::AppReplies(Replies { app: place, replies, busy: Duration::ZERO }),
+                );
+            }
             (link.presence, link.greeting, link.why) = (Presence::Away, None, why);
             drop(link);
             self.nudge_all();
         }
     }
 
+    /// Asks every session for the applications' state.
+    pub fn ask_for_app_states(&self) -> Vec<oneshot::Receiver<HeldState>> {
+        let sessions = self.sessions.lock();
+        let asked = sessions.values().filter_map(|session| {
+            let (reply_to, reply) = oneshot::channel();
+            session.mailbox.post(Command::AppState(reply_to)).ok().map(|()| reply)
+        });
+        asked.collect()
+    }
+
     /// Returns this node's copy of an application's state of a switch.
     pub async fn app_state(&self, dpid: Dpid, app: String) -> Result<proto::AppState, Status> {
         let gone = || Status::unavailable(format!("the node has no session with switch {dpid}"));
         let (reply_to, reply) = oneshot::channel();
-        self.post(dpid, Command::AppState(app, reply_to)).map_err(|_| gone())?;
-        let state: State = reply.await.map_err(|_| gone())?;
+        self.post(dpid, Command::AppState(reply_to)).map_err(|_| gone())?;
+        let state: State =
+            reply.await.map_err(|_| gone())?.replica.state(&app).cloned().unwrap_or_default();
         let item = |(key, value): (&str, &[u8])| proto::AppItem {
             key: key.to_owned(),
             value: String::from_utf8_lossy(&value[..value.len().min(SHOWN.1)]).into_owned(),
@@ -402,6 +470,14 @@ impl Attachment {
             (&self.registry.apps.slots[self.place], BTreeMap::<_, Vec<_>>::new());
         for (dpid, reply) in replies {
             by_switch.entry(dpid).or_default().push(reply);
+        }
+        let numbers =
+            by_switch.iter().flat_map(|(dpid, all)| all.iter().map(|it| (*dpid, it.number)));
+        self.awaited.answer(numbers.rev());
+        if let Some(rehearsed) = &mut *self.awaited.rehearsed.lock() {
+            let of_switch =
+                |(dpid, all): (Dpid, Vec<Reply>)| all.into_iter().map(move |it| (dpid, it));
+            return rehearsed.extend(by_switch.into_iter().flat_map(of_switch));
         }
         let count: usize = by_switch.values().map(Vec::len).sum();
         slot.heard.fetch_add(1, Ordering::Relaxed);

@@ -17,6 +17,10 @@ impl<T: Default> Left<T> {
         left.insert(dpid, value);
     }
 
+    pub fn for_each(&self, mut visit: impl FnMut(Dpid, &T)) {
+        self.0.lock().iter().for_each(|(dpid, value)| visit(*dpid, value));
+    }
+
     pub fn take(&self, dpid: Dpid) -> T {
         self.0.lock().remove(&dpid).unwrap_or_default()
     }

@@ -9,6 +9,7 @@ mod demand;
 mod digests;
 mod guest;
 mod hosts;
+mod inbox;
 mod leader_clock;
 mod left;
 mod lost_state;
@@ -18,7 +19,7 @@ mod report;
 mod unplugged;
 mod usage;
 
-pub use apps::{Apps, Attachment, Extensions};
+pub use apps::{Apps, Attachment, Extensions, HeldState, Successor};
 pub use apps::{Call, Central, Link, Output, Reload, Replies, Slot};
 pub use ceiling::{Cause, Ceiling, SharedCeiling};
 pub use databases::Databases;
@@ -26,6 +27,7 @@ pub use demand::{DemandMeter, Sample};
 pub use guest::GuestView;
 pub use hosts::HostEvent;
 use hosts::Hosts;
+pub use inbox::Inbox;
 pub use leader_clock::{LeaderClock, Reading};
 pub use lost_state::keep_lost_state;
 pub use mailbox::{Mail, Mailbox};
@@ -151,8 +153,8 @@ pub enum Command {
     DpidConflict,
     /// Take in replies of a user's application.
     AppReplies(Replies),
-    /// Report the state of this application.
-    AppState(String, oneshot::Sender<baton_app::State>),
+    /// Report the state of the applications.
+    AppState(oneshot::Sender<HeldState>),
 }
 
 /// The state that a session's task shares with the rest of the node.

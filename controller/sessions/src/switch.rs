@@ -152,8 +152,10 @@ impl Switch {
     }
 
     /// Returns the state of a user's application.
-    pub(crate) fn app_state(&self, app: &str) -> baton_app::State {
-        self.dispatcher.seat.app_state().and_then(|all| all.state(app)).cloned().unwrap_or_default()
+    pub(crate) fn app_state(&self) -> baton_registry::HeldState {
+        let seat = &self.dispatcher.seat;
+        let replica = seat.app_state().cloned().unwrap_or_default();
+        baton_registry::HeldState { dpid: self.dpid(), replica, ports: seat.ports_for_apps() }
     }
 
     /// Takes in that many packet-ins wait in the socket or for admission.

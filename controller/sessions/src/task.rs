@@ -394,8 +394,8 @@ impl Session {
                 self.with_switch(|switch, io| switch.handle_replies(io, replies))
             }
             // The requester may be gone.
-            Command::AppState(app, reply_to) => {
-                self.with_switch(|switch, _| drop(reply_to.send(switch.app_state(&app))))
+            Command::AppState(reply_to) => {
+                self.with_switch(|switch, _| drop(reply_to.send(switch.app_state())))
             }
             Command::PeerLost(node) => {
                 self.with_switch(|switch, io| switch.handle_lost_peer(io, node))

@@ -1,7 +1,7 @@
 //! The application and the service of the simulated user.
 
 use baton_app::service::{Network, Plan, Service};
-use baton_app::{Application, Options, Outcome, Packet, Runner, Switch, Verdict};
+use baton_app::{Application, Outcome, Packet, Runner, Switch, Verdict};
 use baton_registry::Registry;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ impl Tickets {
             let mut runner = Runner::new(Box::new(Self));
             let attached = registry.attach(Self::NAME, Self.manifest(), runner.options());
             let Ok((attachment, mut batches)) = attached else { return };
-            while let Some(inputs) = batches.recv().await.filter(|_| !batches.is_closed()) {
+            while let Some(inputs) = batches.recv().await {
                 let replies = Vec::from_iter(inputs.into_iter().flat_map(|it| runner.handle(it)));
                 attachment.answer(replies, Duration::ZERO);
             }
@@ -33,10 +33,6 @@ impl Tickets {
 }
 
 impl Application for Tickets {
-    fn options(&self, options: &mut Options) {
-        options.guards = true;
-    }
-
     fn cluster_copy(&self) -> Option<Box<dyn Application>> {
         Some(Box::new(Self))
     }

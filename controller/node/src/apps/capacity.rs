@@ -83,7 +83,7 @@ impl Server {
                 let earlier = self.queues.get_mut(&dpid).into_iter().flatten();
                 earlier.for_each(|(_, cost)| *cost = Duration::ZERO);
             }
-            Input::Shared(_) | Input::Rewind(_) | Input::Update { .. } => {}
+            Input::Shared(_) | Input::Alone | Input::Rewind(_) | Input::Update { .. } => {}
         }
     }
 

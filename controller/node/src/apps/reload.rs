@@ -1,6 +1,7 @@
 //! Replaces the process of an application. The old one serves until the new one has connected, so no switch moves.
 
 use super::program::Program;
+use super::rehearsal::Rehearsal;
 use super::{ROUND, Supervisor};
 use baton_registry::{Reload, Slot};
 use seat::apps::chain::Presence;
@@ -23,7 +24,8 @@ struct Running {
 }
 
 enum Stage {
-    Starting(Box<Program>),
+    /// The new process connects, and then converts copies of the state.
+    Starting(Box<(Program, Option<Rehearsal>)>),
     /// The new copy serves. The application had so many errors before, unless the old one was failing.
     Serving(Option<u64>),
 }
@@ -89,7 +91,11 @@ impl Reloads {
             *current = node.program(slot);
         }
         slot.link.lock().successor = Some(None);
-        Some(Running { request, stage: Stage::Starting(Box::new(program)), age: Duration::ZERO })
+        Some(Running {
+            request,
+            stage: Stage::Starting(Box::new((program, None))),
+            age: Duration::ZERO,
+        })
     }
 
     /// Returns whether the file has changed, and has then stayed as it is for a round.
@@ -113,8 +119,8 @@ impl Running {
     ) -> Option<Result<(), String>> {
         self.age += ROUND;
         let errors = slot.errors.load(Ordering::Relaxed);
-        let program = match &mut self.stage {
-            Stage::Starting(program) => program,
+        let (program, rehearsal) = match &mut self.stage {
+            Stage::Starting(starting) => &mut **starting,
             Stage::Serving(Some(before)) if errors > *before => {
                 return Some(Err(format!(
                     "the new copy runs, and its events fail: {}",
@@ -128,32 +134,39 @@ impl Running {
             let last = slot.output.lock().back().map(|(_, line)| line.clone()).unwrap_or_default();
             return refused(format!("the new process has ended, and the last output was: {last}"));
         }
-        let has_state = node.consensus.read(|state| state.has_app_state(&slot.name));
-        let mut link = slot.link.lock();
-        let Some(new) = link.successor.take_if(|it| it.is_some()).flatten() else {
-            return refused(format!("the new process has not connected within {START_WITHIN:?}"))
-                .filter(|_| self.age >= START_WITHIN);
-        };
-        let (oldest, version) = (new.manifest.oldest, new.manifest.version);
-        if let Presence::Up { manifest: old, .. } = link.presence
-            && has_state
-            && !(oldest..=version).contains(&old.version)
-        {
-            return refused(format!(
-                "the new copy reads state of versions {oldest} to {version}, and there is version {}",
-                old.version
-            ));
+        if self.age >= START_WITHIN {
+            let what = if rehearsal.is_some() { "converted the state" } else { "connected" };
+            return refused(format!("the new process has not {what} within {START_WITHIN:?}"));
+        }
+        if rehearsal.is_none() {
+            let has_state = node.consensus.read(|state| state.has_app_state(&slot.name));
+            let mut link = slot.link.lock();
+            let new = link.successor.take_if(|it| it.is_some()).flatten()?;
+            let (oldest, version) = (new.manifest.oldest, new.manifest.version);
+            if let Presence::Up { manifest: old, .. } = link.presence
+                && has_state
+                && !(oldest..=version).contains(&old.version)
+            {
+                return refused(format!(
+                    "the new copy reads state of versions {oldest} to {version}, and there is version {}",
+                    old.version
+                ));
+            }
+            drop(link);
+            *rehearsal = Some(Rehearsal::begin(new, slot, &node.registry, &node.consensus));
+        }
+        if let Err(why) = rehearsal.as_mut()?.advance(&slot.name)? {
+            return refused(why);
         }
         if matches!(self.request, Some((true, _))) {
             return Some(Ok(()));
         }
-        link.promote(new);
-        drop(link);
+        slot.link.lock().promote(rehearsal.take()?.successor);
         node.registry.nudge_all();
         if let Stage::Starting(new) =
             std::mem::replace(&mut self.stage, Stage::Serving(Some(errors).filter(|_| !is_failing)))
         {
-            (*current, self.age) = (Some(*new), Duration::ZERO);
+            (*current, self.age) = (Some(new.0), Duration::ZERO);
         }
         None
     }

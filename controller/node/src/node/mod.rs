@@ -10,6 +10,7 @@ mod service;
 mod shutdown;
 mod traces;
 
+use crate::apps::parked;
 use crate::backup;
 use crate::balancing;
 use crate::cluster::address_change;
@@ -222,6 +223,7 @@ async fn serve(
     if join.is_some() {
         consensus.hold_back();
     }
+    parked::load(&config.data_dir, &consensus, &registry);
     let id = config.node;
     let log_runtime = threads.log.enter();
     let log = Log::new(id, consensus.clone(), feed.clone(), clock, metrics.clone());
@@ -445,7 +447,7 @@ async fn serve(
         security,
         clock,
         log: log.clone(),
-        registry,
+        registry: Arc::clone(&registry),
         peers,
         metrics,
         audit: audit.clone(),
@@ -531,6 +533,9 @@ async fn serve(
     drop(stop);
     logging::mute_raft();
     consensus.shutdown().await;
+    if end.is_ok() {
+        parked::save(&config.data_dir, &consensus, &registry).await;
+    }
     end
 }
 

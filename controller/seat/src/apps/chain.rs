@@ -10,6 +10,7 @@
 
 use super::agenda::Source;
 use super::effects::is_flood;
+use super::journal::identity;
 use baton_app::protocol::{Command, Event, Reply};
 use baton_app::{Manifest, Verdict};
 use std::collections::VecDeque;
@@ -49,6 +50,10 @@ struct Member {
     has_gained: bool,
     /// Whether packets are dropped instead of skipping it.
     guards: bool,
+    /// The identities of the events that were open when its last instance ended. One of them may have ended it.
+    suspects: Vec<u64>,
+    /// Questions after which those are forgotten, because another node has answered them.
+    patience: usize,
 }
 
 /// One event on its way along the chain.
@@ -76,6 +81,8 @@ pub(crate) struct Question<'a> {
     pub app: usize,
     /// Whether it needs the state first.
     pub needs_state: bool,
+    /// Whether the event may have ended an instance before.
+    pub is_suspect: bool,
     /// The number that its reply repeats.
     pub number: u64,
     /// The event.
@@ -88,12 +95,20 @@ pub(crate) struct Question<'a> {
 pub(crate) const WINDOW: usize = 256;
 /// Events besides packet-ins that wait for an application; further ones are dropped.
 const MAX_JOBS: usize = 16_384;
+/// Suspects are the oldest events, so they come again within a few windows, or never.
+const PATIENCE: usize = 4 * WINDOW;
 
 impl Chain {
     /// Returns a chain of applications that are away. Events get numbers above `number`.
     pub(crate) fn new(apps: usize, number: u64) -> Self {
-        let member =
-            Member { presence: Presence::Away, is_loaded: false, has_gained: false, guards: false };
+        let member = Member {
+            presence: Presence::Away,
+            is_loaded: false,
+            has_gained: false,
+            guards: false,
+            suspects: Vec::new(),
+            patience: 0,
+        };
         Self { apps: vec![member; apps], jobs: VecDeque::new(), number }
     }
 
@@ -106,9 +121,14 @@ impl Chain {
     pub(crate) fn set_presence(&mut self, app: usize, presence: Presence) -> bool {
         let has_changed = self.apps[app].presence != presence;
         if has_changed {
+            let open = self.jobs.iter().filter(|job| job.asked.is_some() && job.ahead.start == app);
+            let open = Vec::from_iter(open.map(|job| identity(&job.event)));
             self.restart();
-            self.apps[app] =
-                Member { presence, is_loaded: false, has_gained: false, ..self.apps[app] };
+            let member = &mut self.apps[app];
+            (member.presence, member.is_loaded, member.has_gained) = (presence, false, false);
+            if presence == Presence::Away && !open.is_empty() {
+                (member.suspects, member.patience) = (open, PATIENCE);
+            }
         }
         has_changed
     }
@@ -207,9 +227,13 @@ impl Chain {
                 self.number += 1;
                 job.asked = Some(self.number);
                 let needs_state = !std::mem::replace(&mut member.is_loaded, true);
+                member.patience = member.patience.saturating_sub(1);
+                let is_suspect =
+                    member.patience > 0 && member.suspects.contains(&identity(&job.event));
                 ask(Question {
                     app,
                     needs_state,
+                    is_suspect,
                     number: self.number,
                     event: &job.event,
                     unix_ms: &mut job.unix_ms,
@@ -228,6 +252,11 @@ impl Chain {
             .peekable();
         for reply in replies {
             let Some(job) = jobs.next_if(|job| job.asked == Some(reply.number)) else { continue };
+            let member = &mut self.apps[app];
+            if member.patience > 0 && reply.error.is_none() {
+                let cleared = identity(&job.event);
+                member.suspects.retain(|suspect| *suspect != cleared);
+            }
             let ends = matches!(job.event, Event::Packet(_))
                 && (reply.verdict != Verdict::Pass || reply.error.is_some());
             (job.ahead.start, job.asked) = (if ends { job.ahead.end } else { app + 1 }, None);
@@ -280,6 +309,16 @@ impl Chain {
     /// Has every application get the state again before its next event.
     pub(crate) fn reload(&mut self) {
         self.apps.iter_mut().for_each(|member| member.is_loaded = false);
+    }
+
+    /// Has every application get [`Event::Gained`] again.
+    pub(crate) fn regain(&mut self) {
+        self.apps.iter_mut().for_each(|member| member.has_gained = false);
+    }
+
+    /// Returns whether that event has taken effect for every application that is up.
+    pub(crate) fn have_all_gained(&self) -> bool {
+        self.apps.iter().all(|it| it.has_gained || !matches!(it.presence, Presence::Up { .. }))
     }
 
     /// Forgets all events, because the switch is another node's.

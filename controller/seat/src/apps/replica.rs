@@ -124,7 +124,7 @@ impl Assembly {
 impl Replica {
     /// Returns the state in a whole `copy`. An earlier session may have made later versions under the same token, so the next ones
     /// count from the time.
-    pub(crate) fn resume(copy: Vec<Piece>, unix_us: u64) -> Option<Self> {
+    pub fn resume(copy: Vec<Piece>, unix_us: u64) -> Option<Self> {
         let mut replica = Self { least_count: unix_us, ..Self::default() };
         copy.into_iter().for_each(|piece| replica.take_copy(piece));
         replica.take_offered();
@@ -283,7 +283,7 @@ impl Replica {
     }
 
     /// Returns the whole state, unless the other node `has` this version. All changes must have been published.
-    pub(crate) fn copy(&self, has: Option<Version>) -> Vec<Piece> {
+    pub fn copy(&self, has: Option<Version>) -> Vec<Piece> {
         let version = self.version.filter(|version| Some(*version) != has);
         version.map(|version| Piece::of(&(version, &self.states))).unwrap_or_default()
     }

@@ -346,6 +346,8 @@ pub enum SeatEvent<'a> {
     AppFailed(usize, &'a str),
     /// The application at this place has had state, and no node has it any more.
     StateLost(usize),
+    /// The switch has waited long for the state of its applications, which this absent node may have.
+    StateAwaited(NodeId),
     /// So many packet-ins that this node had to answer are dropped, because the backlog or the gate had no room.
     Shed(usize),
     /// The overload meter has dropped so many further packets at the switch.

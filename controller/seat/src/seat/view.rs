@@ -118,13 +118,7 @@ impl View {
 
     /// Returns the other holders that are declared dead, and may only be cut off.
     pub(super) fn absent_holders(&self, out: &impl Io) -> Vec<NodeId> {
-        let is_down =
-            |node| out.read(|state| state.nodes().get(&node).is_some_and(|it| !it.is_up()));
-        self.holders
-            .iter()
-            .copied()
-            .filter(|&node| node != out.me() && is_down(node) && !out.has_ended(node))
-            .collect()
+        self.holders.iter().copied().filter(|&node| is_absent(out, node)).collect()
     }
 
     /// Returns whether the log, which this view has yet to follow, has given the switch from its dead owner to a node that held nothing.
@@ -178,6 +172,12 @@ impl View {
             keys: &self.keys,
         }
     }
+}
+
+/// Returns whether another member is declared dead, and may only be cut off.
+pub(super) fn is_absent(out: &impl Io, node: NodeId) -> bool {
+    let is_down = out.read(|state| state.nodes().get(&node).is_some_and(|it| !it.is_up()));
+    node != out.me() && is_down && !out.has_ended(node)
 }
 
 impl LogView {

@@ -28,6 +28,7 @@ pub(super) fn input(input: Input) -> proto::Input {
             (dpid, number, 0, Kind::Update(proto::Update { changes, version, ports }))
         }
         Input::Lost(dpid) => (dpid, 0, 0, Kind::Lost(Empty {})),
+        Input::Alone => unreachable!("the inbox takes it out"),
         Input::Shared(all) => (Dpid(0), 0, 0, Kind::Shared(shared(&all))),
         Input::Rewind(items) => {
             let cluster = items

@@ -28,8 +28,10 @@ pub(crate) fn start(
     let run = move || {
         while let Some(app) = factory() {
             let (manifest, mut runner) = (app.manifest(), Runner::new(app));
-            let (attachment, mut batches) = match registry.attach(&name, manifest, runner.options())
-            {
+            let mut options = runner.options();
+            // A service is idle at most switches, where a guard would drop the packets of other applications.
+            options.guards &= registry.apps.extensions.service(&name).is_none();
+            let (attachment, mut batches) = match registry.attach(&name, manifest, options) {
                 Ok(attached) => attached,
                 Err(status) => {
                     return tracing::error!(
@@ -40,7 +42,7 @@ pub(crate) fn start(
                 }
             };
             let attachment = Arc::new(attachment);
-            while let Some(inputs) = batches.blocking_recv().filter(|_| !batches.is_closed()) {
+            while let Some(inputs) = runtime.block_on(batches.recv()) {
                 answer(&mut runner, inputs, &attachment, &runtime);
             }
         }

@@ -65,7 +65,7 @@ impl Applications for Service {
         let registry = self.0.registry.clone();
         let mut options = Options::default();
         (options.guards, options.durable, options.has_cluster_copy) =
-            (guards, durable, has_cluster_copy);
+            (guards.unwrap_or(true), durable, has_cluster_copy);
         options.takes_updates = takes_updates;
         let (attachment, mut batches) = registry.attach(
             &name,
@@ -82,7 +82,7 @@ impl Applications for Service {
                     waiting.extend(inputs);
                 }
                 while waiting.len() < BATCH
-                    && let Ok(more) = batches.try_recv()
+                    && let Some(more) = batches.try_recv()
                 {
                     waiting.extend(more);
                 }

@@ -152,6 +152,22 @@ impl Driver<'_> {
         *slot.last_error.lock() = why;
     }
 
+    pub(crate) fn report_awaited_state(&self, holder: migration::NodeId) {
+        let why = format!(
+            "switch {} waits for its state, which only nodes that are down have, such as node \
+             {holder}; next: bring one back, or remove them to go on without the state",
+            self.state.dpid
+        );
+        tracing::warn!("{why}");
+        self.io
+            .node
+            .registry
+            .apps
+            .slots
+            .iter()
+            .for_each(|it| it.last_error.lock().clone_from(&why));
+    }
+
     pub(crate) fn keep_left_state(&self, app: usize, state: baton_app::State) {
         let (node, dpid) = (std::sync::Arc::clone(&self.io.node), self.state.dpid);
         platform::spawn_blocking(move || {

@@ -46,6 +46,7 @@ impl Driver<'_> {
             SeatEvent::AppFailed(app, why) => self.report_app_error(app, why),
             SeatEvent::StateLeft(app, state) => self.keep_left_state(app, state.clone()),
             SeatEvent::StateLost(app) => self.report_lost_state(app),
+            SeatEvent::StateAwaited(holder) => self.report_awaited_state(holder),
             SeatEvent::Fenced(kind) => {
                 self.state.shared.fenced.fetch_add(1, Ordering::Relaxed);
                 metrics.fenced(kind);

@@ -97,7 +97,7 @@ class App(Handlers):
         version: int = 0,
         oldest: int | None = None,
         network: bool = False,
-        guards: bool = False,
+        guards: bool = True,
         durable: bool | str | Iterable[str] = False,
     ) -> None:
         """Describes the application.
@@ -107,7 +107,7 @@ class App(Handlers):
             oldest: The oldest version that `on_upgrade` converts; by default all, if there is such a handler.
                 A node takes no switch whose state is older, or newer than `version`.
             network: Whether it wants to see links and hosts.
-            guards: Whether its packets are dropped while it is down. Otherwise they skip it.
+            guards: Whether its packets are dropped while it is down. Set it to False if it only observes: they then skip it.
             durable: The beginnings of the keys of `switch.state` that survive a stop of all nodes; True for all keys.
         """
         super().__init__()

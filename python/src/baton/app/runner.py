@@ -135,7 +135,7 @@ class Runner:
             elif kind:
                 self._handle(switch, event, kind)
                 reply.passes = True
-            switch.state._commit(reply)
+            switch.state._commit(reply, converts=kind == "gained" and switch._version != self._app.version)
         except Exception as error:
             switch.state._roll_back()
             reply.ClearField("commands")

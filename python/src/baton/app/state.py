@@ -109,7 +109,7 @@ class State(MutableMapping[str, Any]):
             self._items[key] = value
             self._bytes += self._size(key)
 
-    def _commit(self, reply: pb.Reply) -> None:
+    def _commit(self, reply: pb.Reply, converts: bool = False) -> None:
         while self._lent:
             key, (value, line) = self._lent.popitem()
             try:
@@ -119,7 +119,7 @@ class State(MutableMapping[str, Any]):
         if not self._before:
             return
         changed = sum(self._size(key) or len(key.encode()) for key in self._before)
-        if changed > MAX_CHANGES:
+        if changed > MAX_CHANGES and not converts:
             raise LimitError(f"the event changes {changed} bytes of state, and may change {MAX_CHANGES}")
         if self._bytes > MAX_STATE:
             raise LimitError(f"the state of the switch would have {self._bytes} bytes, and may have {MAX_STATE}")

@@ -46,6 +46,28 @@ fn the_mode_changes_with_the_majority() {
 }
 
 #[test]
+fn some_node_serves_at_each_step_of_a_guards_renaming() {
+    let mut replica = upgraded(Level::FIFTH);
+    let guarded = |name: &str| Profile { guards: [name.to_owned()].into(), ..running(&[name]) };
+    NODES
+        .into_iter()
+        .for_each(|node| drop(replica.apply(Op::Profile(node, guarded("old"))).unwrap()));
+    replica
+        .0
+        .later
+        .ledgers
+        .entry(Dpid(1))
+        .or_default()
+        .apps
+        .insert("old".to_owned(), Default::default());
+    let serving = NODES.map(|renamed| {
+        replica.apply(Op::Profile(renamed, guarded("new"))).unwrap();
+        NODES.map(|node| replica.0.missing_guard(node, &replica.0.profile(node).chain).is_none())
+    });
+    assert_eq!(serving, [[false, true, true], [false, false, true], [true; 3]]);
+}
+
+#[test]
 fn a_guard_outlasts_its_last_node_until_it_runs_as_an_ordinary_application() {
     let ([first, second, _], mut replica) = (NODES, upgraded(Level::FIFTH));
     let guarded = Profile { guards: ["wall".to_owned()].into(), ..running(&["wall"]) };

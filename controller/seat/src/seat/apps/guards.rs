@@ -1,4 +1,4 @@
-//! Restores the flows of a guard that is down. A switch that has restarted would otherwise forward what they stop.
+//! Restores the flows of applications. A switch that has lost them would otherwise forward what they stop.
 
 use super::Apps;
 use crate::apps::chain::Presence;
@@ -13,6 +13,27 @@ use std::sync::Arc;
 const FLOWS: &str = "guard";
 
 impl Apps {
+    /// Takes in that somebody has deleted Baton's flows, and so probably those of the applications too.
+    pub(crate) fn lose_flows(&mut self) {
+        if self.leads && !std::mem::replace(&mut self.is_wiped, true) {
+            self.desks.iter_mut().for_each(|desk| desk.is_unguarded = true);
+            self.chain.regain();
+            self.start_over();
+        }
+    }
+
+    /// Returns whether Baton's forwarding must not return yet.
+    pub(crate) fn is_wiped(&self) -> bool {
+        self.is_wiped
+    }
+
+    /// Returns whether the applications' flows have just returned.
+    pub(crate) fn end_wipe(&mut self) -> bool {
+        let is_over = self.is_wiped && (!self.leads || self.chain.have_all_gained());
+        self.is_wiped &= !is_over;
+        is_over
+    }
+
     /// Keeps those of an application's first commands that stop packets.
     pub(super) fn note_first_commands(
         &mut self,

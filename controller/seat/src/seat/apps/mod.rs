@@ -66,6 +66,8 @@ pub(super) struct Apps {
     leads: bool,
     /// Whether this node has had the state once, or has had nobody to get it from.
     is_admitted: bool,
+    /// Whether the switch has lost its flows, and the applications have not written theirs again.
+    is_wiped: bool,
     /// Whether standbys wait for an entry, even an empty one.
     owes_entry: bool,
     /// The node that was last asked for the state.
@@ -107,6 +109,7 @@ impl Apps {
             ready: None,
             leads: false,
             is_admitted: false,
+            is_wiped: false,
             owes_entry: false,
             asked: None,
             awaited: None,
@@ -288,7 +291,10 @@ impl Apps {
         if cx.gate.may_write(cx.out) {
             self.follow_agendas(cx, now_ms);
         }
-        self.chain.ask(|Question { app, needs_state, number, event, unix_ms }| {
+        self.chain.ask(|Question { app, needs_state, is_suspect, number, event, unix_ms }| {
+            if is_suspect {
+                cx.out.ask_app(app, Input::Alone);
+            }
             if needs_state {
                 let state = self.replica.state(&self.names[app]);
                 let (version, ports) =
@@ -367,7 +373,7 @@ pub(super) fn for_apps(packet: &PacketIn) -> Option<(&PacketIn, PortNo, u64)> {
     Some((packet, in_port, packet.fields.get(key::METADATA).unwrap_or(0)))
 }
 
-fn port_of(entry: &PortEntry) -> Port {
+pub(super) fn port_of(entry: &PortEntry) -> Port {
     Port {
         number: entry.port.port_no,
         name: entry.port.name.to_string(),

@@ -96,10 +96,15 @@ impl Apps {
             return Err(error);
         }
         let is_older = matches!(self.chain.presence(app), Presence::Up { manifest, .. } if manifest.version != state.version);
-        if is_older && !state.is_empty() && *event != Event::Gained {
+        let converts = is_older && !state.is_empty();
+        if converts && *event != Event::Gained {
             return Err(format!("it has not converted the state of version {}", state.version));
         }
-        limits::check(reply, state).map_err(|error| error.to_string())?;
+        let checked = match converts {
+            true => limits::check_conversion(reply, state, &self.desks[app].options.durable),
+            false => limits::check(reply, state),
+        };
+        checked.map_err(|error| error.to_string())?;
         let (ports, vlans) = (&cx.view.ports, &*occasion.tables.target().vlans);
         let packet = occasion.packet.filter(|_| matches!(event, Event::Packet(_)));
         let arrival = packet.map(|packet| Arrival { packet, ports, vlans, loops: occasion.loops });

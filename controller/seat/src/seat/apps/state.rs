@@ -6,6 +6,7 @@ use crate::apps::replica::{Piece, Replica, Version};
 use crate::apps::{AppNote, digest};
 use crate::seat::cx::Cx;
 use crate::seat::rest::TICK_EVERY;
+use crate::seat::view::is_absent;
 use crate::seat::{Body, Io, SeatEvent};
 use baton_app::protocol::Input;
 use migration::delivery::{Delivery, Gap};
@@ -42,14 +43,18 @@ struct Search {
     absent: Vec<NodeId>,
     /// Whether the only one of them has begun to send it.
     is_found: bool,
+    /// Ticks since it began.
+    age: u32,
+    /// Those that count. They stop at [`MAX_WAIT`] while a holder is absent.
     ticks: u8,
 }
 
 /// Ticks for which a target waits for its source's last changes. After the first it asks for a copy. A search takes as long.
 const MAX_WAIT: u8 = 30;
-/// Ticks for which a search waits for holders that may only be cut off, and between its questions to them. Each may get a whole copy as its answer.
+/// Ticks after which the wait for absent holders is reported. A holder that is back has as long to answer.
 const MAX_ABSENCE: u8 = 100;
-const ASK_ABSENT_EVERY: u8 = 10;
+/// Ticks between the questions to absent holders. Each may get a whole copy as its answer.
+const ASK_ABSENT_EVERY: u32 = 10;
 /// Bytes of changes after which they are published at once.
 const PUBLISH_AT: usize = 32 << 10;
 
@@ -64,7 +69,7 @@ impl Search {
     fn ask(&self, cx: &mut Cx<'_, impl Io>) {
         if !self.is_found {
             let is_due = |node: &&NodeId| {
-                !self.absent.contains(node) || self.ticks.is_multiple_of(ASK_ABSENT_EVERY)
+                !self.absent.contains(node) || self.age.is_multiple_of(ASK_ABSENT_EVERY)
             };
             self.nodes.iter().filter(is_due).for_each(|node| send_note(cx, *node, AppNote::Search));
         }
@@ -228,7 +233,7 @@ impl Apps {
                     .chain(absent.clone())
                     .collect()
             });
-            let search = Search { nodes, absent, is_found: false, ticks: 0 };
+            let search = Search { nodes, absent, is_found: false, age: 0, ticks: 0 };
             search.ask(cx);
             search
         });
@@ -322,7 +327,14 @@ impl Apps {
     /// Counts a tick in which the state, or the source's last changes, are missing.
     pub(super) fn wait_for_state(&mut self, cx: &mut Cx<'_, impl Io>) {
         if let Some(search) = &mut self.peers.search {
-            search.ticks = search.ticks.saturating_add(1);
+            (search.age, search.ticks) = (search.age + 1, search.ticks.saturating_add(1));
+            let mut holders = search.absent.iter().filter(|node| search.nodes.contains(node));
+            if let Some(&holder) = holders.find(|node| is_absent(cx.out, **node)) {
+                search.ticks = search.ticks.min(MAX_WAIT);
+                if search.age == u32::from(MAX_ABSENCE) {
+                    cx.out.report(SeatEvent::StateAwaited(holder));
+                }
+            }
             search.ask(cx);
         }
         let Some((source, ticks)) = self.awaited.as_mut().filter(|_| self.replica.awaits()) else {
@@ -444,8 +456,13 @@ impl Apps {
             }
             AppNote::Copy(piece) if let Some(search) = &mut self.peers.search => {
                 if search.nodes.contains(&from) {
-                    *search =
-                        Search { nodes: vec![from], absent: Vec::new(), is_found: true, ticks: 0 };
+                    *search = Search {
+                        nodes: vec![from],
+                        absent: Vec::new(),
+                        is_found: true,
+                        age: 0,
+                        ticks: 0,
+                    };
                     self.replica.take_copy(piece);
                     self.replica.take_offered();
                     self.replica.doubt();

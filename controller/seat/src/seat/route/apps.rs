@@ -4,7 +4,7 @@ use crate::apps::AppNote;
 use crate::apps::chain::{Job, Presence};
 use crate::apps::errand::Errand;
 use crate::apps::replica::{Piece, Replica};
-use crate::seat::apps::{Apps, Occasion, Turn, for_apps};
+use crate::seat::apps::{Apps, Occasion, Turn, for_apps, port_of};
 use crate::seat::cx::cx;
 use crate::seat::tables::Tables;
 use crate::seat::{Io, Obstacle, Right, Seat};
@@ -51,6 +51,11 @@ impl<A: App> Seat<A> {
     /// Returns the applications' state at this node.
     pub fn app_state(&self) -> Option<&Replica> {
         self.apps.as_ref().map(|apps| apps.replica())
+    }
+
+    /// Returns the switch's ports as applications see them.
+    pub fn ports_for_apps(&self) -> Vec<baton_app::Port> {
+        self.view.ports.iter().map(port_of).collect()
     }
 
     /// Returns the first application that keeps this node from serving the switch, and why.
@@ -140,6 +145,9 @@ impl<A: App> Seat<A> {
             while self.step(out) {}
         }
         self.publish_state(out);
+        if self.apps.as_mut().is_some_and(|apps| apps.end_wipe()) {
+            self.keep_tables(out);
+        }
     }
 
     /// Takes in the changes that another node's checkpoint carries.

@@ -6,8 +6,11 @@ use crate::seat::tables::{Tables, Waits};
 use crate::seat::{Io, Right, Seat};
 use network::App;
 use network::declared::{Reconciler, Status};
-use openflow::{FlowMod, Message, MultipartReply, MultipartReplyBody, Version, Xid};
+use openflow::{
+    FlowMod, FlowRemovedReason, Message, MultipartReply, MultipartReplyBody, Version, Xid,
+};
 use std::sync::Arc;
+use tables::Owner;
 
 impl<A: App> Seat<A> {
     /// Returns what keeps the switch's tables.
@@ -49,6 +52,12 @@ impl<A: App> Seat<A> {
         if !self.tables.handle(xid, message, out.now()) {
             return false;
         }
+        if let (Message::FlowRemoved(removed), Some(apps)) = (message, &mut self.apps)
+            && removed.reason == FlowRemovedReason::DELETE
+            && matches!(Owner::of(removed.cookie), Owner::Forwarding | Owner::Pipeline(_))
+        {
+            apps.lose_flows();
+        }
         let flows = match message {
             Message::MultipartReply(MultipartReply {
                 body: MultipartReplyBody::Flow(all), ..
@@ -69,7 +78,8 @@ impl<A: App> Seat<A> {
 
     /// Lets the application plan, and sends what is due, if this node answers for the switch.
     pub(super) fn keep_tables(&mut self, out: &mut impl Io) {
-        if !self.gate.is_open() || !out.has_lease() {
+        let awaits_apps = self.apps.as_ref().is_some_and(|apps| apps.is_wiped());
+        if !self.gate.is_open() || !out.has_lease() || awaits_apps {
             return;
         }
         out.look_at_clock();
