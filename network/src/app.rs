@@ -4,7 +4,7 @@ use crate::declared::Setup;
 use crate::pipeline::Stage;
 use crate::{
     Directory, ImportError, Keyring, Link, Loop, MacFlap, PortTable, Sighting, Station, Stats,
-    Topology, Vlans,
+    Topology, Vlans, WiredVlans,
 };
 use openflow::{Answer, Dpid, ErrorCode, FlowStats, Message, PacketIn, PortNo, PortStatus, Xid};
 use std::net::IpAddr;
@@ -31,6 +31,12 @@ pub struct Context<'a> {
     pub setup: &'a Setup,
     /// Keys that sign and verify discovery frames.
     pub keys: &'a Keyring,
+}
+
+impl<'a> Context<'a> {
+    pub(crate) fn wired_vlans(&self) -> WiredVlans<'a> {
+        self.vlans.wired(self.topology, self.dpid)
+    }
 }
 
 /// An application's output. Each call takes effect at once, in order.

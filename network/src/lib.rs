@@ -40,7 +40,7 @@ pub use policy::site::{
     PolicyChange,
 };
 pub use policy::token_bucket::TokenBucket;
-pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, VlanMode, Vlans, port_range};
+pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, VlanMode, Vlans, WiredVlans, port_range};
 pub use policy::{connection, entries, reach, rules};
 pub use stats::{DropReason, Stats};
 pub use tables::miss;

@@ -91,7 +91,8 @@ class Site:
 
     def port(self, place: Place) -> Port:
         texts = self.file["switches"].get(place[0], {}).get("ports", [])
-        return Port(next((text for text in texts if parse(text)["port"] == [str(place[1])]), ""))
+        unnamed = "tag=0" if texts else ""
+        return Port(next((text for text in texts if parse(text)["port"] == [str(place[1])]), unnamed))
 
     def deliver(self, frame: Frame, has_rules: bool = True) -> set[tuple[Place, int | None]]:
         """Returns the ports that a frame leaves by, each with its tag there, and records its connection."""

@@ -190,7 +190,7 @@ impl Forwarding {
         out: &mut dyn Out,
     ) {
         let Some(port) = self.hosts.find(station) else { return };
-        let Some(tag) = self.tag_at(cx, port, station.vlan) else { return };
+        let Some(tag) = cx.wired_vlans().leave(port, station.vlan) else { return };
         let probe = Request::probe(address).frame(GATEWAY_MAC, station.address, tag);
         out.send(&Message::PacketOut(PacketOut::new([Action::output(port)], probe.into())));
     }

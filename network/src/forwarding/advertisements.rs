@@ -56,7 +56,7 @@ impl Advertisements {
     pub(super) fn answer(&mut self, cx: &Context<'_>, vlan: u16, port: PortNo, out: &mut dyn Out) {
         advertise_by(cx, vlan, &[port], out);
         if let Some(interface) = cx.setup.policy.interfaces.vlans.get(&vlan)
-            && let Some(tag) = cx.vlans.leave(port, vlan)
+            && let Some(tag) = cx.wired_vlans().leave(port, vlan)
             && self.record((port, tag), interface)
         {
             self.repeat_at = self.repeat_at.min(cx.now);
@@ -79,8 +79,9 @@ impl Advertisements {
                 former.gateways.iter().filter(|(_, it)| !it.advertised.is_empty())
             {
                 let ports = cx.ports.iter().map(|entry| entry.port.port_no);
-                for place in ports.filter_map(|port| Some((port, former.vlans.leave(port, *vlan)?)))
-                {
+                for place in ports.filter_map(|port| {
+                    Some((port, former.vlans.wired(cx.topology, cx.dpid).leave(port, *vlan)?))
+                }) {
                     self.record(place, interface);
                 }
             }
@@ -96,7 +97,7 @@ impl Advertisements {
         );
         for (vlan, interface) in wanted.iter().map(|(vlan, it)| (*vlan, Arc::new(it.clone()))) {
             self.told.extend(ports.iter().filter_map(|&port| {
-                Some(((port, cx.vlans.leave(port, vlan)?), Arc::clone(&interface)))
+                Some(((port, cx.wired_vlans().leave(port, vlan)?), Arc::clone(&interface)))
             }));
         }
         let withdrawal = |((port, tag), before): (_, Arc<Interface>)| {

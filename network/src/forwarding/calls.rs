@@ -108,7 +108,7 @@ pub(super) fn send(
     frame: Vec<u8>,
     out: &mut dyn Out,
 ) {
-    let actions = cx.vlans.outputs(vlan, None, ports.iter().copied());
+    let actions = cx.wired_vlans().outputs(vlan, None, ports.iter().copied());
     if !actions.is_empty() {
         out.send(&Message::PacketOut(PacketOut::new(actions, frame.into())));
     }

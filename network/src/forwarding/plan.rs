@@ -318,7 +318,7 @@ impl Forwarding {
             let is_unknown = cx.directory.is_none_or(|directory| !directory.has_record(station));
             if is_unknown
                 && cx.ports.up_since(port).is_some()
-                && self.tag_at(cx, port, station.vlan).is_some()
+                && cx.wired_vlans().leave(port, station.vlan).is_some()
             {
                 self.hosts.inherit(station, Host::new(port, now));
             }

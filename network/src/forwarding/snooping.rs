@@ -190,7 +190,7 @@ impl Forwarding {
         let all =
             ports.flat_map(|port| self.snooping.vlans.1.iter().map(move |vlan| (port, *vlan)));
         let is_due = |it: &(PortNo, u16)| {
-            cx.vlans.leave(it.0, it.1).is_some()
+            cx.wired_vlans().leave(it.0, it.1).is_some()
                 && self.snooping.asked.get(it).is_none_or(|it| it.1 <= self.now)
         };
         for (port, vlan) in Vec::from_iter(all.filter(is_due).take(MAX_QUERIES)) {
@@ -207,7 +207,7 @@ impl Forwarding {
     }
 
     fn ask(&self, cx: &Context<'_>, port: PortNo, vlan: u16, group: IpAddr, out: &mut dyn Out) {
-        let Some(tag) = self.tag_at(cx, port, vlan) else { return };
+        let Some(tag) = cx.wired_vlans().leave(port, vlan) else { return };
         let (ethertype, packet) =
             query(group, ANSWER_WITHIN[usize::from(!ALL_HOSTS.contains(&group))]).encode();
         let frame = Header { dst: group_address(group), src: GATEWAY_MAC, tag, vlan, ethertype }

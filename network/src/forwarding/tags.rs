@@ -5,7 +5,7 @@ use super::flows::{HARD_TIMEOUT_S, delete_flows_from};
 use crate::hosts::table::Host;
 use crate::packet::ethernet::Header;
 use crate::policy::vlans::retag;
-use crate::{AppEvent, Context, Out, Station, Vlans};
+use crate::{AppEvent, Context, Out, Station};
 use openflow::{Action, Actions, PortNo};
 use std::borrow::Cow;
 use std::time::Duration;
@@ -19,10 +19,10 @@ impl Forwarding {
         header: &Header,
         in_port: PortNo,
     ) -> Option<u16> {
-        if cx.vlans.is_empty() || self.view.is_cable(in_port) {
+        if cx.vlans.is_empty() {
             return Some(header.vlan);
         }
-        cx.vlans.enter(in_port, header.tag)
+        cx.wired_vlans().enter(in_port, header.tag)
     }
 
     /// Returns the actions that set a frame's egress tag; `None` if the port is not in its VLAN.
@@ -35,13 +35,7 @@ impl Forwarding {
         if cx.vlans.is_empty() {
             return Some(Vec::new());
         }
-        self.tag_at(cx, port, header.vlan).map(|tag| retag(header.tag, tag))
-    }
-
-    /// Returns the tag that frames of a VLAN have behind a port; `None` if the port is not in it.
-    pub(super) fn tag_at(&self, cx: &Context<'_>, port: PortNo, vlan: u16) -> Option<Option<u16>> {
-        // Cables between switches carry all VLANs tagged, regardless of port settings.
-        if self.view.is_cable(port) { Vlans::none() } else { cx.vlans }.leave(port, vlan)
+        cx.wired_vlans().leave(port, header.vlan).map(|tag| retag(header.tag, tag))
     }
 
     /// Deletes what an earlier owner may have left of earlier VLANs: it may have handed the switch over before it saw the change.
@@ -53,11 +47,10 @@ impl Forwarding {
             // An empty match would delete the table-miss flow too.
             cx.ports.iter().for_each(|it| delete_flows_from(it.port.port_no, out));
         }
-        let is_outside = |station: Station, host: &Host| {
-            !self.view.is_cable(host.port) && cx.vlans.leave(host.port, station.vlan).is_none()
+        let stations = match cx.vlans.is_empty() {
+            true => Vec::new(),
+            false => self.hosts.forget_if(|station, host| is_outside(cx, station, host)),
         };
-        let stations =
-            if cx.vlans.is_empty() { Vec::new() } else { self.hosts.forget_if(is_outside) };
         if !stations.is_empty() {
             out.tell(AppEvent::Unplugged(stations));
         }
@@ -91,7 +84,8 @@ impl Forwarding {
     pub(super) fn follow_vlans(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let before = std::mem::replace(&mut self.vlans, cx.vlans.clone());
         self.vlans_followed = cx.setup.vlans_changed_at;
-        for port in before.differing(cx.vlans) {
+        let outside = self.hosts.iter().filter(|(station, host)| is_outside(cx, *station, host));
+        for port in &before.differing(cx.vlans) | &outside.map(|(_, host)| host.port).collect() {
             self.snooping.forget_port(port);
             let stations = self.forget_port(port, out);
             if !stations.is_empty() {
@@ -99,6 +93,10 @@ impl Forwarding {
             }
         }
     }
+}
+
+fn is_outside(cx: &Context<'_>, station: Station, host: &Host) -> bool {
+    cx.wired_vlans().leave(host.port, station.vlan).is_none()
 }
 
 /// Returns a frame with the tag of its VLAN, so that it is recognised by whichever port it comes.

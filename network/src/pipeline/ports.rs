@@ -55,7 +55,11 @@ pub(super) const BY_ADDRESSES: u16 = 6;
 
 impl Role {
     pub(super) fn settings<'a>(&self, vlans: &'a Vlans) -> Option<&'a PortVlans> {
-        vlans.of(self.port).filter(|_| !self.is_cable)
+        match (self.is_cable, self.is_link) {
+            (true, _) => None,
+            (false, true) => vlans.of(self.port),
+            (false, false) => vlans.at_edge(self.port),
+        }
     }
 
     /// Returns the frames that it takes, each with a priority and the action that sets their VLAN.

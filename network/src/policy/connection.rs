@@ -101,7 +101,9 @@ impl Pair {
         if from == to {
             return Err(NoRoute::SamePort);
         }
-        let is_in_vlan = |(dpid, port)| (map.vlans)(dpid).leave(port, one.vlan).is_some();
+        let is_in_vlan = |(dpid, port)| {
+            (map.vlans)(dpid).wired(map.topology, dpid).leave(port, one.vlan).is_some()
+        };
         if one.vlan != other.vlan || !is_in_vlan(from) || !is_in_vlan(to) {
             return Err(NoRoute::Vlans);
         }
@@ -136,10 +138,7 @@ impl Map<'_> {
     ) -> Option<String> {
         let Transit { dpid, in_port, out_port } = transit;
         let vlans = (self.vlans)(dpid);
-        let tag_at = |port| {
-            if self.topology.is_cable(dpid, port) { Vlans::none() } else { &vlans }
-                .leave(port, from.vlan)
-        };
+        let tag_at = |port| vlans.wired(self.topology, dpid).leave(port, from.vlan);
         let (in_tag, out_tag) = (tag_at(in_port)?, tag_at(out_port)?);
         let fields = Match::any()
             .with(key::IN_PORT, in_port)
@@ -257,7 +256,7 @@ mod tests {
     #[test]
     fn an_access_port_adds_and_removes_the_tag_and_another_vlan_ends_the_connection() {
         let mut square = Square::new(5);
-        square.ports = vec!["port=10,tag=5"];
+        square.ports = vec!["port=10,tag=5", "port=11,trunks=5"];
         let route = square.route(None).unwrap();
         let [there, back] = &route.legs[0].flows;
         assert!(there.contains("push_vlan") && back.contains("pop_vlan"), "{there}; {back}");
@@ -265,7 +264,7 @@ mod tests {
             assert_eq!(Spec::read(Kind::Flow, flow).unwrap().text(), *flow);
             assert_eq!(flow.contains("dl_vlan=5"), flow != there, "{flow}");
         }
-        square.ports = vec!["port=10,tag=6"];
+        square.ports = vec!["port=10,tag=6", "port=11,trunks=5"];
         assert_eq!(square.route(Some(&route)), Err(NoRoute::Vlans));
         assert!(!NoRoute::Vlans.keeps_flows());
     }

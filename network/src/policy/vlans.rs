@@ -4,10 +4,12 @@
 //! host ──untagged──> access port of 10 │ inside: VLAN 10 │ trunk with 10 ──tagged 10──> router
 //! ```
 //!
-//! Unconfigured ports and cables between switches pass every frame unchanged.
+//! At a switch with VLANs, an edge port without settings carries only untagged frames. Cables between switches pass every frame
+//! unchanged, and so do other links without settings.
 
+use crate::Topology;
 use crate::packet::ethernet::VLAN;
-use openflow::{Action, PortNo, key};
+use openflow::{Action, Dpid, PortNo, key};
 use siphasher::sip::SipHasher13;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -138,9 +140,23 @@ impl Vlans {
         self.ports.get(&port)
     }
 
-    /// Returns the VLAN of a frame that comes in with this tag; `None` if the port rejects it.
+    /// Returns what counts at an edge port; `None` if it passes every frame unchanged.
+    pub(crate) fn at_edge(&self, port: PortNo) -> Option<&PortVlans> {
+        static UNTAGGED: PortVlans =
+            PortVlans { port: PortNo::ANY, untagged: Some(0), tagged: BTreeSet::new(), mode: None };
+        let is_closed = !self.is_empty() && (port.is_ordinary() || port == PortNo::LOCAL);
+        self.of(port).or(is_closed.then_some(&UNTAGGED))
+    }
+
+    /// Returns the settings together with the links of their switch.
+    #[inline]
+    pub fn wired<'a>(&'a self, topology: &'a Topology, dpid: Dpid) -> WiredVlans<'a> {
+        WiredVlans { vlans: self, topology, dpid }
+    }
+
+    /// Returns the VLAN of a frame that comes in by an edge port with this tag; `None` if the port rejects it.
     pub fn enter(&self, port: PortNo, tag: Option<u16>) -> Option<u16> {
-        let Some(set) = self.ports.get(&port) else { return Some(tag.unwrap_or(0)) };
+        let Some(set) = self.at_edge(port) else { return Some(tag.unwrap_or(0)) };
         match tag {
             // A tag that only carries a priority names no VLAN.
             None | Some(0) => set.native(),
@@ -148,9 +164,51 @@ impl Vlans {
         }
     }
 
+    /// Returns the tag of a VLAN behind an edge port; `None` if the port is not in it.
+    pub fn leave(&self, port: PortNo, vlan: u16) -> Option<Option<u16>> {
+        match self.at_edge(port) {
+            None => Some((vlan != 0).then_some(vlan)),
+            Some(set) if set.leaves_untagged() == Some(vlan) => Some(None),
+            Some(set) => set.takes_tag(vlan).then_some(Some(vlan)),
+        }
+    }
+}
+
+/// The VLANs of all ports of a switch, its links too.
+#[derive(Clone, Copy, Debug)]
+pub struct WiredVlans<'a> {
+    vlans: &'a Vlans,
+    topology: &'a Topology,
+    dpid: Dpid,
+}
+
+impl<'a> WiredVlans<'a> {
+    /// Returns whether no port is set.
+    pub fn is_empty(self) -> bool {
+        self.vlans.is_empty()
+    }
+
+    fn at(self, port: PortNo) -> &'a Vlans {
+        let Self { vlans, topology, dpid } = self;
+        let is_open = vlans.is_empty()
+            || topology.is_cable(dpid, port)
+            || topology.is_link(dpid, port) && vlans.of(port).is_none();
+        if is_open { Vlans::none() } else { vlans }
+    }
+
+    /// As [`Vlans::enter`], for any port.
+    pub fn enter(self, port: PortNo, tag: Option<u16>) -> Option<u16> {
+        self.at(port).enter(port, tag)
+    }
+
+    /// As [`Vlans::leave`], for any port.
+    pub fn leave(self, port: PortNo, vlan: u16) -> Option<Option<u16>> {
+        self.at(port).leave(port, vlan)
+    }
+
     /// Returns the actions that send a frame of a VLAN, which has this `tag`, to those of `ports` that are in the VLAN.
     pub fn outputs(
-        &self,
+        self,
         vlan: u16,
         mut tag: Option<u16>,
         ports: impl IntoIterator<Item = PortNo>,
@@ -164,15 +222,6 @@ impl Vlans {
             tag = wanted.or(tag.filter(|tag| *tag == 0));
         }
         actions
-    }
-
-    /// Returns the egress tag for a VLAN; `None` if the port is not in it.
-    pub fn leave(&self, port: PortNo, vlan: u16) -> Option<Option<u16>> {
-        match self.ports.get(&port) {
-            None => Some((vlan != 0).then_some(vlan)),
-            Some(set) if set.leaves_untagged() == Some(vlan) => Some(None),
-            Some(set) => set.takes_tag(vlan).then_some(Some(vlan)),
-        }
     }
 }
 
@@ -322,9 +371,9 @@ mod tests {
         assert_eq!([None, Some(0), Some(10)].map(|tag| enter(1, tag)), [Some(10), Some(10), None]);
         assert_eq!([None, Some(10), Some(30)].map(|tag| enter(2, tag)), [None, Some(10), None]);
         assert_eq!([None, Some(5), Some(20)].map(|tag| enter(3, tag)), [Some(5), None, Some(20)]);
-        assert_eq!([None, Some(30)].map(|tag| enter(4, tag)), [Some(0), Some(30)], "it is not set");
+        assert_eq!([None, Some(30)].map(|tag| enter(4, tag)), [Some(0), None], "it is not set");
         let leave = |vlan| [1, 2, 3, 4].map(|port| vlans.leave(PortNo(port), vlan));
-        assert_eq!(leave(10), [Some(None), Some(Some(10)), None, Some(Some(10))]);
+        assert_eq!(leave(10), [Some(None), Some(Some(10)), None, None]);
         assert_eq!(leave(0), [None, None, None, Some(None)]);
     }
 

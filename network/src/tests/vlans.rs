@@ -57,6 +57,19 @@ fn a_flow_changes_the_tag_and_matches_the_one_that_comes() {
 }
 
 #[test]
+fn the_first_vlan_of_a_switch_closes_its_other_edge_ports_to_tags() {
+    let mut bench = Bench::settled();
+    let intruder = tagged(3, host(3), MacAddr::BROADCAST, 10);
+    assert_ne!(bench.receive(&intruder), []);
+    bench.vlans = Vlans::new(["port=1,tag=10", "port=2,tag=10"].map(|it| it.parse().unwrap()));
+    let is_its = |flow: &&FlowMod| flow.fields.get(key::IN_PORT) == Some(PortNo(3));
+    assert!(flow_mods(&bench.tick()).iter().any(is_its), "its flows are deleted");
+    assert_eq!(bench.receive(&intruder), []);
+    assert_eq!(actions(&bench.send(1, host(1), host(3))), [out(2)]);
+    assert_eq!(actions(&bench.broadcast(3, 3)), [out(4)]);
+}
+
+#[test]
 fn a_port_takes_only_what_is_in_its_vlans() {
     let mut bench = bench();
     for (port, vlan) in [(1, 10), (4, 30)] {

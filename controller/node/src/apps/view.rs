@@ -89,13 +89,17 @@ fn obstacle(
 
 fn view(state: &Ownership, dpid: Dpid, name: String, names: &PortNames) -> View {
     let vlans = state.declared().get(&dpid).map(|it| it.vlans(names)).unwrap_or_default();
-    let is_edge = |it: &PortVlans| {
-        !state.links().iter().any(|link| (link.from, link.from_port) == (dpid, it.port))
-    };
+    let links = state.links().iter().filter(|link| link.from == dpid && vlans.digest() != 0);
+    let trunks = links.map(|link| PortVlans {
+        port: link.from_port,
+        untagged: None,
+        tagged: Default::default(),
+        mode: Some(network::VlanMode::Trunk),
+    });
     let rules = state.policy().list_of(dpid).into_iter().flat_map(|it| it.list.with_default());
     View {
         name,
-        vlans: Vlans::new(vlans.ports().filter_map(|port| vlans.of(port).cloned()).filter(is_edge)),
+        vlans: Vlans::new(vlans.ports().filter_map(|port| vlans.of(port).cloned()).chain(trunks)),
         ports: names
             .names()
             .filter_map(|name| Some((name.to_owned(), names.number(name)?)))

@@ -6,7 +6,7 @@ use baton_app::protocol::{Command, tag_of};
 use baton_app::{CLUSTER, Question, limits};
 use migration::{MoveRequest, NodeId};
 use network::declared::{PortNames, cookie};
-use network::{PortTable, Vlans};
+use network::{PortTable, WiredVlans};
 use openflow::{
     Action, BufferId, Dpid, FlowMod, FlowModCommand, GroupMod, GroupModCommand, Message, MeterMod,
     MeterModCommand, PacketIn, PacketOut, PortConfig, PortNo, Version, Xid, ofctl,
@@ -35,7 +35,7 @@ pub struct Effects {
 pub struct Arrival<'a> {
     pub(crate) packet: &'a PacketIn,
     pub(crate) ports: &'a PortTable,
-    pub(crate) vlans: &'a Vlans,
+    pub(crate) vlans: WiredVlans<'a>,
     /// The ports by which a flood could close a loop.
     pub(crate) loops: &'a [PortNo],
 }
@@ -247,7 +247,7 @@ impl Arrival<'_> {
             true => (BufferId::NO_BUFFER, packet.data.clone()),
             false => (packet.buffer_id, Default::default()),
         };
-        let has_vlans = self.vlans.ports().next().is_some() && in_port.is_ordinary();
+        let has_vlans = !self.vlans.is_empty() && in_port.is_ordinary();
         let actions = if has_vlans { self.within_vlan(in_port, actions)? } else { actions };
         let actions = self.along_tree(in_port, actions);
         Ok(Message::PacketOut(PacketOut { buffer_id, in_port, ..PacketOut::new(actions, data) }))
@@ -320,10 +320,11 @@ mod tests {
         };
         let ports = PortTable::new([1, 2, 3, 4].map(port), Default::default());
         let packet = crate::stream::buffer::tests::packet(0, 60);
+        let topology = network::Topology::default();
         let arrival = Arrival {
             packet: &packet,
             ports: &ports,
-            vlans: &Vlans::default(),
+            vlans: network::Vlans::none().wired(&topology, Dpid(1)),
             loops: &[PortNo(3)],
         };
         let sent = |port| arrival.along_tree(PortNo(1), vec![Action::output(port)]);

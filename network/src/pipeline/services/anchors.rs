@@ -6,6 +6,7 @@
 use super::super::registers::{Flag, LIST, set_flag, set_in_port, set_vlan};
 use super::super::{Flows, Inner, RELAYED, Section, Stage, resubmit, routers};
 use super::Switch;
+use crate::Vlans;
 use crate::policy::cube::Cube;
 use crate::policy::rules::parse::in_vlan;
 use crate::policy::vlans::retag;
@@ -98,7 +99,9 @@ fn add_arrival(
     flows: &mut Flows,
 ) {
     let Station { vlan, address } = router.station;
-    let Some(tag) = vlans.leave(router.port, vlan).filter(|_| router.dpid == dpid) else { return };
+    let is_open = roles.iter().any(|it| it.port == router.port && it.settings(vlans).is_none());
+    let tag = if is_open { Vlans::none() } else { vlans }.leave(router.port, vlan);
+    let Some(tag) = tag.filter(|_| router.dpid == dpid) else { return };
     let mut actions = retag((vlan != 0).then_some(vlan), tag);
     actions.extend([
         Action::set_field(key::ETH_SRC, address),

@@ -135,6 +135,7 @@ impl Site<'_> {
         self.switches
             .get(&host.place.0)
             .map_or(Vlans::none(), |it| &it.vlans)
+            .wired(self.topology, host.place.0)
             .enter(host.place.1, host.tag)
     }
 

@@ -105,7 +105,8 @@ impl Apps {
             false => limits::check(reply, state),
         };
         checked.map_err(|error| error.to_string())?;
-        let (ports, vlans) = (&cx.view.ports, &*occasion.tables.target().vlans);
+        let ports = &cx.view.ports;
+        let vlans = occasion.tables.target().vlans.wired(&cx.view.topology, cx.view.dpid);
         let packet = occasion.packet.filter(|_| matches!(event, Event::Packet(_)));
         let arrival = packet.map(|packet| Arrival { packet, ports, vlans, loops: occasion.loops });
         let effects =

@@ -18,13 +18,8 @@ impl Operations {
     ) -> (Vec<(PortNo, Packet)>, String) {
         let (vlans, in_port) =
             (self.vlans_of(dpid), packet.get(key::IN_PORT).unwrap_or(PortNo::ANY));
-        let tag = tag_of(&packet);
-        let vlan = if topology.is_cable(dpid, in_port) {
-            Some(tag.unwrap_or(0))
-        } else {
-            vlans.enter(in_port, tag)
-        };
-        let Some(vlan) = vlan else {
+        let vlans = vlans.wired(topology, dpid);
+        let Some(vlan) = vlans.enter(in_port, tag_of(&packet)) else {
             return (vec![], "Baton drops it: its port does not take its VLAN".to_owned());
         };
         let station =
@@ -35,14 +30,7 @@ impl Operations {
         let (ports, why) = self.ports_towards(topology, dpid, station);
         let copy = |port| {
             let mut packet = packet.clone();
-            set_tag(
-                &mut packet,
-                if topology.is_cable(dpid, port) {
-                    (vlan != 0).then_some(vlan)
-                } else {
-                    vlans.leave(port, vlan)?
-                },
-            );
+            set_tag(&mut packet, vlans.leave(port, vlan)?);
             Some((port, packet))
         };
         (ports.into_iter().filter(|port| *port != in_port).filter_map(copy).collect(), why)
