@@ -21,6 +21,7 @@ from harness import (
     kill,
     lost,
     ofctl,
+    received,
     running_cluster,
 )
 from mininet.topo import LinearTopo
@@ -68,6 +69,45 @@ def edit_lists(edits: int) -> dict:
             wait_until("port 69", lambda: Datagrams(h1, h3.IP(), [h3], count=1, port=69).wait() == (1, [1]))  # noqa: B023
             result[version] = {"denied": tried, "allowed": sent}
     return result
+
+
+# scenario(short, waits)
+def try_unnamed():
+    """What a file does not name is closed: an edge port of a switch with VLANs, and a switch that connects after `default: deny`."""
+    with Net(Line(), LONG_LEASES) as net:
+        h1, h2, h3 = net.hosts
+
+        def broadcast(host, tag: str = "") -> None:
+            frame = f"ffffffffffff{host.MAC().replace(':', '')}{tag}88b6{'00' * 50}"
+            send = f'[(s.send(bytes.fromhex("{frame}") + bytes([n])), time.sleep(0.002)) for n in range(100)]'
+            host.cmd(f"python3 -c 'import time; from socket import *; s = socket(AF_PACKET, SOCK_RAW); s.bind((\"{host.name}-eth0\", 0)); {send}'")
+
+        def leaks(*ports: str) -> tuple[bool, bool]:
+            """Returns whether h2 sends into VLAN 10, and whether it hears it."""
+            access = {"ports": ["port=1,tag=10"]}
+            declare(net.cluster, {"switches": {"s1": access, "s2": {"ports": ports}, "s3": access}}, "--prune")
+            listed = lambda: [port["state"] for it in net.cluster.ask("port", "list")["switches"] for port in it["objects"]]
+            wait_until("the ports", lambda: "pending" not in listed() and not lost(h1, h3.IP(), 1))
+            subprocess.run(["ovs-appctl", "revalidator/purge"], check=True)
+            before = [received(host) for host in net.hosts]
+            broadcast(h2, "8100000a")
+            broadcast(h1)
+            wait_until("the frames of VLAN 10", lambda: received(h3) >= before[2] + 100)
+            return received(h1) >= before[0] + 50, received(h2) >= before[1] + 50
+
+        for mode in ("reactive", "switched"):
+            net.cluster.ask("forwarding", mode)
+            wait_until(mode, lambda: {it["forwarding"] for it in net.cluster.switches().values()} == {mode})  # noqa: B023
+            assert leaks("port=1,vlan_mode=trunk") == (True, True), mode
+            assert leaks("port=LOCAL,tag=20") == (False, False), mode
+        declare(net.cluster, {"switches": SWITCHES, "rules": [{"allow": {"udp": 70}}], "default": "deny"}, "--prune")
+        for number in (4, 5):
+            net.addLink(net.addHost(f"h{number}"), net["s4"] if "s4" in net else net.addSwitch("s4"))
+            net[f"h{number}"].setIP(f"10.0.0.{number}/8")
+        net["s4"].start(net.controllers)
+        arrived = lambda port, count: Datagrams(net["h4"], "10.0.0.5", [net["h5"]], count=count, port=port).wait()
+        wait_until("the allowed port", lambda: arrived(70, 1) == (1, [1]))
+        assert arrived(69, 50) == (50, [0])
 
 
 # scenario(long, waits, tls)

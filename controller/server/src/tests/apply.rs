@@ -330,3 +330,28 @@ fn a_full_state_has_room_for_the_lock_alone() {
     assert!(accepts(set("a", "000", &value)), "the lock takes no room from a file");
     assert!(!accepts(set("a", "b", "1")) && !accepts(set("baton-apply", "lock", &value)));
 }
+
+#[tokio::test]
+async fn a_default_deny_closes_later_switches_until_the_file_drops_it() {
+    let bench = Bench::with_switch().await;
+    let later = || {
+        let policy = bench.node.consensus.read(|it| Arc::clone(it.policy()));
+        let list = policy.list_of(Dpid(77)).map(|it| Arc::clone(&it.list)).unwrap_or_default();
+        (list.rules.len(), list.denies_by_default)
+    };
+    apply(&bench, "switches: {a: {default: deny}}").await.unwrap();
+    assert_eq!(later(), (0, false), "the key of one switch concerns only that");
+    let open = "switches: {a: }\nrules: [{allow: icmp}]";
+    let closed = format!("{open}\ndefault: deny");
+    apply(&bench, &closed).await.unwrap();
+    assert_eq!(later(), (1, true));
+    apply(&bench, open).await.unwrap();
+    assert_eq!(later(), (1, false));
+    apply(&bench, &closed).await.unwrap();
+    let pruned = proto::ApplyRequest { prune: true, ..request("switches: {a: }") };
+    bench.client().await.apply(pruned).await.unwrap();
+    assert_eq!(later(), (0, false));
+    apply(&bench, &closed).await.unwrap();
+    apply(&bench, "switches: {a: {default: allow}}").await.unwrap();
+    assert_eq!(later(), (1, true), "an exception for one switch opens no other");
+}

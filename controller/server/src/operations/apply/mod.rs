@@ -72,7 +72,8 @@ impl Operations {
                 let names = operations.names();
                 let parse = move || {
                     let mut memory = Reservation::default();
-                    file::parse_within(&text, &names, &mut memory).map(|file| (file, memory))
+                    file::parse_within(&text, &names, is_tenant, &mut memory)
+                        .map(|file| (file, memory))
                 };
                 let (file, _memory) =
                     offload(parse).await?.map_err(|why| failure("file", "the file", why))?;

@@ -14,6 +14,7 @@ use baton_config::Named;
 use baton_node::cluster::proposal::refused;
 use baton_proto::MAX_REPLY;
 use baton_proto::admin::{ApplyReply, Bond, Difference, SetPlacementReply};
+use network::EVERY_SWITCH;
 use network::entries::Entries;
 use network::rules::RuleList;
 use openflow::Dpid;
@@ -207,6 +208,18 @@ impl Plan {
             change.lists.extend(unlisted.map(|switches| (switches, RuleList::default())));
         } else if let Some(sets) = &mut change.sets {
             *sets = before.sets.clone().into_iter().chain(std::mem::take(sets)).collect();
+        }
+        // The switches that a `default: deny` has closed without naming them stay with the list at the top of the file.
+        if let Some(closed) = before.list_of(EVERY_SWITCH).filter(|it| it.list.denies_by_default)
+            && !job.is_tenant
+            && !file.switches.contains_key(&EVERY_SWITCH)
+        {
+            let named = Vec::from_iter(closed.switches.keys().filter(|it| **it != EVERY_SWITCH));
+            let shares = |all: &BTreeSet<Dpid>| {
+                named.iter().all(|it| all.contains(it) && !file.with_own_rules.contains(it))
+            };
+            let list = change.lists.iter_mut().find(|(all, _)| !named.is_empty() && shares(all));
+            list.map(|(all, _)| all.insert(EVERY_SWITCH));
         }
         let sections = file.replaces.len()
             + usize::from(change.mode.is_some())
