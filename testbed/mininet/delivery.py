@@ -32,7 +32,7 @@ PROTOCOLS = ("erc", "erc-checkpoint", "erc-precopy", "direct", "erc-early")
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--times", type=int, default=6, help="crashes in each mode")
-    parser.add_argument("--modes", default="best-effort,at-least-once,exactly-once")
+    parser.add_argument("--modes", default="exactly-once,at-least-once,best-effort")
     parser.add_argument("--protocols", default="OpenFlow13,OpenFlow14", help="versions that the switch speaks")
     parser.add_argument("--seed", type=int, default=1)
     arguments = parser.parse_args()
@@ -40,8 +40,10 @@ def main():
     # In the sandbox's own network namespace: a stalled standby fills its buffers within a second.
     for name in ("tcp_rmem", "tcp_wmem"):
         Path("/proc/sys/net/ipv4", name).write_text("4096 65536 131072")
+    # The default comes first, so that nothing has to set it.
+    modes = sorted(arguments.modes.split(","), key=lambda mode: mode != "exactly-once")
     with Net(SingleSwitchTopo(2), REACTIVE, protocols=arguments.protocols) as net:
-        result = {mode: crash(net, mode, arguments.times, random.Random(arguments.seed)) for mode in arguments.modes.split(",")}
+        result = {mode: crash(net, mode, arguments.times, random.Random(arguments.seed)) for mode in modes}
         result["gaps_of_a_stalled_standby"] = stall(net)
     print(json.dumps(result), flush=True)
     assert result.get("best-effort", {"lost": 1})["lost"] > 0, "the test sees no loss without copies"
@@ -52,7 +54,8 @@ def main():
 
 def crash(net, mode, times, rng):
     cluster = net.cluster
-    cluster.ask("cluster", "set", "--delivery", mode)
+    if mode != "exactly-once":
+        cluster.ask("cluster", "set", "--delivery", mode)
     until_in_force(cluster, mode)
     receiver, sender = Agent(net["h2"], "receive"), Agent(net["h1"], "send", RATE)
     cost, leaders = processor_us(cluster, receiver), 0

@@ -10,6 +10,7 @@
 
 use super::apply::{Entry, Outcome};
 use super::{Advance, Done, Op, Ownership, Protocol, Refusal, Setting};
+use migration::delivery::Delivery;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -165,6 +166,14 @@ impl Entry<'_> {
         }
         if (Level::THIRD..Level::FIFTH).contains(&self.state.later.level) && level >= Level::SIXTH {
             self.state.later.profiles.upgraded.extend(self.state.nodes.keys());
+        }
+        if self.state.later.level < Level::SEVENTH && level >= Level::SEVENTH {
+            // Earlier levels do not record whether their default was chosen.
+            let delivery = &mut self.state.later.settings.delivery;
+            if *delivery == Delivery::AtLeastOnce {
+                *delivery = Delivery::ExactlyOnce;
+                self.changes.switches.extend(self.state.switches.keys());
+            }
         }
         self.state.later.level = level.max(self.state.later.level);
         Ok(Done::Applied)

@@ -29,7 +29,7 @@ use std::str::FromStr;
 pub enum Delivery {
     /// Packet-ins are lost until another node has taken over.
     BestEffort,
-    /// None is lost, and those since the last checkpoint may be answered twice.
+    /// None is lost, and those since the last checkpoint may be answered twice. A log begins with this, until level 7.
     #[default]
     AtLeastOnce,
     /// None is lost or answered twice.

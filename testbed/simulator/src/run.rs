@@ -56,9 +56,9 @@ async fn script(plan: &Plan, skipped: &[usize], mut random: Seeded) -> Result<Ou
     let lab = Lab::start(setup, &mut random).await?;
     let max_delay = Duration::from_micros(1 << random.between(8, 12));
     engine::with(move |engine| engine.network.max_delay = max_delay).await;
-    if plan.is_exactly_once {
+    if !plan.is_exactly_once {
         let request =
-            ChangeSettingsRequest { delivery: Some("exactly-once".into()), ..Default::default() };
+            ChangeSettingsRequest { delivery: Some("at-least-once".into()), ..Default::default() };
         lab.client(lab.machines[0]).change_settings(request).await.map_err(|it| it.to_string())?;
     }
     for switch in &lab.switches {

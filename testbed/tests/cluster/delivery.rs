@@ -25,7 +25,7 @@ async fn kill_the_owner(lab: &mut Lab) {
 #[ignore = "test-all: starts real nodes"]
 async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
     let mut lab = start_with(1, Options::default()).await;
-    expect(&lab.cluster, "switch set s1 --delivery Exactly-Once", DONE).await;
+
     until_in_force(&lab, "exactly-once").await;
     kill_the_owner(&mut lab).await;
     once_and_in_order(&lab).await;
@@ -77,7 +77,7 @@ async fn an_owner_that_returns_in_a_new_session_replays_what_its_standbys_hold()
 async fn copies_without_a_position_are_answered_once_the_ports_are_probed() {
     let lab = start_with(1, Options { proxied: true, ..long_leases() }).await;
     let switch = &lab.switches[0];
-    until_in_force(&lab, "at-least-once").await;
+    until_in_force(&lab, "exactly-once").await;
     let owner = lab.owner(switch).await.unwrap();
     switch.record_all();
     lab.cluster.ids().for_each(|node| lab.cluster.isolate(node).unwrap());
@@ -101,7 +101,7 @@ mod long {
     async fn a_switch_without_bundles_gets_at_least_once_and_says_why() {
         let mut lab = start_with(1, Options::default()).await;
         lab.switches[0].set_quirks(Quirks { has_no_bundles: true, ..Quirks::default() });
-        expect(&lab.cluster, "cluster set --delivery exactly-once", DONE).await;
+        lab.cluster.ids().for_each(|node| lab.switches[0].cut(node));
         let shown = until_in_force(&lab, "at-least-once").await;
         assert!(shown["delivery"]["why"].as_str().unwrap().contains("bundle"), "{shown}");
         kill_the_owner(&mut lab).await;

@@ -83,7 +83,7 @@ async fn a_switch_that_sends_slaves_nothing_gets_no_promise_from_three_nodes() {
 async fn a_switch_that_stops_sending_copies_loses_its_promise() {
     let lab = start_odd(Quirks::default(), Version::V1_3, "").await;
     let is = |mode| move |shown: &serde_json::Value| shown["delivery"]["in_force"] == mode;
-    until_json(&lab.cluster, "switch show s1", "the promise", is("at-least-once")).await;
+    until_json(&lab.cluster, "switch show s1", "the promise", is("exactly-once")).await;
     let switch = &lab.switches[0];
     switch.withhold_packet_ins_from_slaves();
     until_json(&lab.cluster, "switch show s1", "its end", is("best-effort")).await;

@@ -92,7 +92,7 @@ mod long {
 /// This build reports the same of a release's data as the release did, before and after the level has risen.
 async fn data_opens_whole_in_spite_of_kills_during_the_raise(release: Release) {
     let data = release.unpack("data.tar.gz");
-    let (mut cluster, printed) = (data.cluster().await, data.answers());
+    let (mut cluster, mut printed) = (data.cluster().await, data.answers());
     let first = [
         ("switches", "switch list"),
         ("migrations", "migration list"),
@@ -109,7 +109,7 @@ async fn data_opens_whole_in_spite_of_kills_during_the_raise(release: Release) {
     let third = [("settings", "cluster show"), ("export", "export")];
     // What later levels add is in the settings and the export.
     let parts = [&first[..], &second, &third][..release.0.min(3)].concat();
-    let reports = async |cluster: &Cluster, parts: &[(&str, &str)]| {
+    let reports = async |cluster: &Cluster, printed: &Value, parts: &[(&str, &str)]| {
         for (part, line) in parts {
             assert!(printed[part].is_object(), "{part}");
             let what = format!("{part} as before: {}", printed[part]);
@@ -119,7 +119,7 @@ async fn data_opens_whole_in_spite_of_kills_during_the_raise(release: Release) {
     };
     // Alone it is no majority, and changes nothing: it tells what it has.
     cluster.run(1).unwrap();
-    reports(&cluster, &parts).await;
+    reports(&cluster, &printed, &parts).await;
     assert_eq!(stored_level(&cluster, 1), release.0);
 
     // Each kill comes when the first node has begun to write in a new form.
@@ -132,9 +132,10 @@ async fn data_opens_whole_in_spite_of_kills_during_the_raise(release: Release) {
     cluster.run_all().unwrap();
     until_status(&cluster, "the newest level", has_newest_level).await;
     same_digest(&cluster).await;
-    // The nodes' new sessions change the switches, and the trail goes on.
+    // The nodes' new sessions change the switches, the trail goes on, and level 7 has another default delivery.
     let lasting = parts.iter().filter(|(part, _)| !["switches", "audit"].contains(part));
-    reports(&cluster, &Vec::from_iter(lasting.copied())).await;
+    printed["settings"]["delivery"] = "exactly-once".into();
+    reports(&cluster, &printed, &Vec::from_iter(lasting.copied())).await;
     let trail = cluster.directory().unwrap().join("trail.json");
     fs::write(&trail, printed["audit"].to_string()).unwrap();
     expect(&cluster, &format!("audit verify --against {}", trail.display()), DONE).await;

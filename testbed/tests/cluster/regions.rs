@@ -29,7 +29,7 @@ mod long {
             let switch = &shown["switch"];
             EAST.iter().any(|node| switch["owner"] == *node)
                 && switch["next_standbys"] == json!([])
-                && shown["delivery"]["in_force"] == "at-least-once"
+                && shown["delivery"]["in_force"] == "exactly-once"
         };
         lab.set_rate(200);
         lab.answers(50).await.unwrap();

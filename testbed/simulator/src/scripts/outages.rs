@@ -41,13 +41,13 @@ pub(super) async fn moves_after_reconnect(lab: &Lab) -> Verdict {
     answered_once(&lab.switches).await
 }
 
-/// The owner and its standbys are cut off from a majority, first for less than a new owner waits, and then for longer.
+/// The owner and its standbys are cut off from a majority, for a moment and for long.
 pub(super) async fn split_holders(lab: &Lab) -> Verdict {
     #[cfg(debug_assertions)]
     cov_mark::check!(owner_awaits_holders_that_are_cut_off);
     lab.switches[0].set_rate(10);
     lab.switches[0].receive(1, [&Tickets::HEADER[..], &[0; 8]].concat());
-    for (seconds, left) in [(5, 1), (12, 0)] {
+    for seconds in [5, 40] {
         let status = lab.whole().await?;
         let has_no_vote =
             |it: &&MachineId| node_at(&status, **it).is_some_and(|node| node.voter == Some(false));
@@ -59,7 +59,7 @@ pub(super) async fn split_holders(lab: &Lab) -> Verdict {
         separate(&holders, &rest, Duration::from_secs(seconds)).await;
         lab.whole().await?;
         lab.switches[0].answers(20).await?;
-        assert_eq!(lab.tickets_served().await?, left);
+        assert_eq!(lab.tickets_served().await?, 1);
         let file = lab
             .cluster
             .config(holders[0])
@@ -137,7 +137,7 @@ pub(super) async fn deaf_standbys(lab: &Lab) -> Verdict {
     let standbys = others(lab, owner);
     // The first time, their sessions end while they ask the switch.
     for (lasts_ms, is_reset) in [(100, true), (2_000, false)] {
-        let are_in_step = async || ensure(delivery().await? == "at-least-once", "none is in step");
+        let are_in_step = async || ensure(delivery().await? == "exactly-once", "none is in step");
         wait("standbys", are_in_step).await?;
         let reset = async {
             sleep(Duration::from_millis(50)).await;

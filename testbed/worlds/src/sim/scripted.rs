@@ -103,6 +103,9 @@ impl Scripted {
             events: Vec::new(),
         };
         cluster.append(Op::Raise(Level::NEWEST));
+        // Without bundles and their cursor, every write is one of the tables.
+        let changes = vec![state::Setting::Delivery(migration::delivery::Delivery::AtLeastOnce)];
+        cluster.append(Op::Set { changes, reason: String::new() });
         cluster.settle();
         cluster
     }

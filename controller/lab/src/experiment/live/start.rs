@@ -123,9 +123,8 @@ impl Lab {
             .filter(|_| case.guest.is_some() && case.policy == Policy::BuiltIn);
         let limits = limited.map(|(id, node)| json!({ "id": id, "max_packet_ins": node.capacity }));
         place(&self.runner.cluster, json!({ "nodes": Vec::from_iter(limits) })).await?;
-        if let Some(delivery) = setting.delivery {
-            self.runner.cluster.call(&["cluster", "set", "--delivery", delivery.name()]).await?;
-        }
+        let delivery = setting.delivery.unwrap_or_default();
+        self.runner.cluster.call(&["cluster", "set", "--delivery", delivery.name()]).await?;
         // It is refused while votes still move away from the nodes that have stopped.
         let leader = setting.first_leader().to_string();
         wait_until("the first leader", LONG, async || {

@@ -272,7 +272,7 @@ impl World {
         self.elect();
         let (op, actor) = (Op::Raise(Level::NEWEST), String::new());
         self.append(Command { actor, at_ms: 0, origin: None, op });
-        if self.scenario.delivery != Delivery::default() {
+        if self.scenario.delivery != Delivery::ExactlyOnce {
             let changes = vec![Setting::Delivery(self.scenario.delivery)];
             let (op, actor) = (Op::Set { changes, reason: String::new() }, String::new());
             self.append(Command { actor, at_ms: 0, origin: None, op });
