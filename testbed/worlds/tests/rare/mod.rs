@@ -77,7 +77,7 @@ cases! {
         runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) }));
     last_checkpoint_advances_position: 1,
         runs(Scenario { sparse: true, protocol: Some(ErcCheckpoint), faults: 0, ..usual(Answers) });
-    last_version_comes_before_the_state: 867,
+    last_version_comes_before_the_state: 5_276,
         runs(weighted(Scenario { delivery: ExactlyOnce, ..everyday(Apps) }));
     checkpoint_of_an_earlier_feed_returns: 6_027,
         runs(weighted(Scenario { more_nodes: 2, ..crashes(Answers) }));
@@ -102,7 +102,7 @@ cases! {
     source_has_new_session_and_guest: 31_002_806, runs(crashes(Guest));
     take_over_awaits_unlisted_node: 10_097_697, runs(crashes(Guest));
     winner_has_new_guest: 5_092_805, runs(crashes(Guest));
-    former_owner_is_invited_before_it_knows: 8_029_543, runs(everyday(Guest));
+    former_owner_is_invited_before_it_knows: 8_031_435, runs(everyday(Guest));
     guest_has_answered_through_another_owner: 15, runs(everyday(Guest));
     loser_has_refused_answers: 8_029_379, runs(everyday(Guest));
     move_finds_bare_switch: 50, runs(everyday(Guest));
@@ -111,7 +111,7 @@ cases! {
     refused_answers_of_guest_are_abandoned: 5_022_511, runs(everyday(Guest));
     direct_move_leaves_only_refused_changes: 2_119, assert_same_history;
     unfenced_owner_loses_application: 3_084, assert_same_history;
-    copies_precede_first_position: 100_202_658, runs(weighted(everyday(Answers)));
+    copies_precede_first_position: 100_206_424, runs(weighted(everyday(Answers)));
     gate_holds_more_than_the_copies: 100_200_105, runs(weighted(everyday(Answers)));
     interrupted_owner_keeps_refused_answers: 2_100_676, runs(everyday(Answers));
     owner_reads_of_another_master: 100_200_435, runs(weighted(everyday(Answers)));
