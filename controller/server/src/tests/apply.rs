@@ -341,17 +341,22 @@ async fn a_default_deny_closes_later_switches_until_the_file_drops_it() {
     };
     apply(&bench, "switches: {a: {default: deny}}").await.unwrap();
     assert_eq!(later(), (0, false), "the key of one switch concerns only that");
-    let open = "switches: {a: }\nrules: [{allow: icmp}]";
+    let open = "switches: {a: , b: }\nrules: [{allow: icmp}]";
     let closed = format!("{open}\ndefault: deny");
-    apply(&bench, &closed).await.unwrap();
-    assert_eq!(later(), (1, true));
-    apply(&bench, open).await.unwrap();
-    assert_eq!(later(), (1, false));
-    apply(&bench, &closed).await.unwrap();
-    let pruned = proto::ApplyRequest { prune: true, ..request("switches: {a: }") };
-    bench.client().await.apply(pruned).await.unwrap();
-    assert_eq!(later(), (0, false));
-    apply(&bench, &closed).await.unwrap();
-    apply(&bench, "switches: {a: {default: allow}}").await.unwrap();
-    assert_eq!(later(), (1, true), "an exception for one switch opens no other");
+    let pruned = proto::ApplyRequest { prune: true, ..request("switches: {a: , b: }") };
+    let moved = request("switches: {a: {default: deny}, b: {default: deny}}");
+    for opening in [request(open), pruned.clone(), moved.clone()] {
+        apply(&bench, &closed).await.unwrap();
+        assert_eq!(later(), (1, true));
+        apply(&bench, "switches: {a: {default: allow}}").await.unwrap();
+        assert_eq!(later(), (1, true), "an exception for one switch opens no other");
+        let reply = bench.client().await.apply(opening).await.unwrap().into_inner();
+        let last = reply.differences.last().unwrap();
+        assert_eq!((later(), last.removed.len()), ((0, false), 1), "{reply:?}");
+    }
+    apply(&bench, "switches: {'*': , a: , b: }\ndefault: deny").await.unwrap();
+    for other in [request(open), request(&closed), moved, pruned] {
+        bench.client().await.apply(other).await.unwrap();
+        assert_eq!(later(), (0, true), "what was written for * stays");
+    }
 }

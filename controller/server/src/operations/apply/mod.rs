@@ -12,6 +12,7 @@
 mod conflicts;
 mod difference;
 mod lock;
+mod others;
 mod plan;
 
 use super::file::{self, File};
@@ -70,9 +71,10 @@ impl Operations {
             let run = async {
                 let requester = operations.requester(&call)?;
                 let names = operations.names();
+                let may_close = !is_tenant && !operations.node.consensus.read(others::are_named);
                 let parse = move || {
                     let mut memory = Reservation::default();
-                    file::parse_within(&text, &names, is_tenant, &mut memory)
+                    file::parse_within(&text, &names, may_close, &mut memory)
                         .map(|file| (file, memory))
                 };
                 let (file, _memory) =

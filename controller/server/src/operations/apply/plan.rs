@@ -1,7 +1,7 @@
 //! The commands that make the cluster like a file, tried on a copy of its state.
 
 use super::difference::{self, compare};
-use super::{Job, NOT_APPLIED, conflicts, failed};
+use super::{Job, NOT_APPLIED, conflicts, failed, others};
 use crate::convert::declared_of;
 use crate::operations::declared::check_sizes;
 use crate::operations::file::{Connections, Desired, rule_flows};
@@ -209,24 +209,15 @@ impl Plan {
         } else if let Some(sets) = &mut change.sets {
             *sets = before.sets.clone().into_iter().chain(std::mem::take(sets)).collect();
         }
-        // The switches that a `default: deny` has closed without naming them stay with the list at the top of the file.
-        if let Some(closed) = before.list_of(EVERY_SWITCH).filter(|it| it.list.denies_by_default)
-            && !job.is_tenant
-            && !file.switches.contains_key(&EVERY_SWITCH)
-        {
-            let named = Vec::from_iter(closed.switches.keys().filter(|it| **it != EVERY_SWITCH));
-            let shares = |all: &BTreeSet<Dpid>| {
-                named.iter().all(|it| all.contains(it) && !file.with_own_rules.contains(it))
-            };
-            let list = change.lists.iter_mut().find(|(all, _)| !named.is_empty() && shares(all));
-            list.map(|(all, _)| all.insert(EVERY_SWITCH));
-        }
+        let opens = !job.is_tenant && others::open_again(&self.before, file, &change);
+        change.lists.extend(opens.then(|| ([EVERY_SWITCH].into(), RuleList::default())));
         let sections = file.replaces.len()
             + usize::from(change.mode.is_some())
             + usize::from(!file.policy.bonds.is_empty());
         if sections == 0 && change.lists.is_empty() && change.interfaces.is_none() {
             return Ok(());
         }
+        let listed = |dpid| change.lists.iter().any(|(switches, _)| switches.contains(&dpid));
         let checked = job.operations.policy_ops(
             &before,
             &change,
@@ -238,13 +229,31 @@ impl Plan {
         let count = ops.len();
         self.push(what, ops)?;
         self.steps.rotate_right(count);
+        if opens || listed(EVERY_SWITCH) {
+            self.push(
+                what,
+                others::record(&self.before, file.closes_others, &job.requester.reason),
+            )?;
+        }
+        let is_closed = |dpid: &&Dpid| {
+            let own = list_of(&self.after, **dpid);
+            listed(**dpid) && own.is_empty() && list_of(&self.after, EVERY_SWITCH).denies_by_default
+        };
+        reply.warnings.extend(file.switches.keys().find(is_closed).map(|dpid| {
+            format!(
+                "switch {} has no rules of its own, so it has the default deny of \"*\"",
+                Named(*dpid)
+            )
+        }));
         self.reply.warnings.extend(reply.warnings);
         // Each switch shows its own rules.
         reply.changed.retain(|part| !part.starts_with("rules"));
         let changed = reply.changed;
-        if sections > 0 || !changed.is_empty() {
+        let removed =
+            Vec::from_iter(opens.then(|| "default deny at the other switches".to_owned()));
+        if sections > 0 || !changed.is_empty() || opens {
             let same = sections.saturating_sub(changed.len()) as u64;
-            self.report("policy", Difference { changed, same, ..Difference::default() });
+            self.report("policy", Difference { changed, removed, same, ..Difference::default() });
         }
         Ok(())
     }

@@ -53,7 +53,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, Deserializer, MapAccess, Visitor};
 use serde_norway::Mapping;
 use state::{MAX_SWITCHES, ObjectKind};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use tonic::Status;
 
@@ -69,8 +69,8 @@ pub(crate) struct File {
     pub(crate) policy: Policy,
     /// For each of those switches, the place of its list.
     list_places: HashMap<String, usize>,
-    /// The switches that have more than the list at the top of the file.
-    pub(crate) with_own_rules: BTreeSet<Dpid>,
+    /// Whether it has `*` among its switches only because of a `default: deny` at its top.
+    pub(crate) closes_others: bool,
     /// The parts of the policy that the file has a section for.
     pub(crate) replaces: Vec<String>,
     pub(crate) placement: Option<Placement>,
@@ -241,10 +241,12 @@ fn present<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
 }
 
 /// Reads a file. Each step first reserves its `memory`, which must last as long as the file and its plan.
+///
+/// If it `may_close` other switches, a `default: deny` at its top counts as naming `*`.
 pub(crate) fn parse_within(
     text: &str,
     names: &Names,
-    is_tenant: bool,
+    may_close: bool,
     memory: &mut Reservation,
 ) -> Result<File, Status> {
     limits::check_length(text.len()).map_err(Status::invalid_argument)?;
@@ -257,20 +259,20 @@ pub(crate) fn parse_within(
     let bytes = written.max(limits::alias_cost(text).map_err(Status::invalid_argument)?);
     memory.grow_to(bytes)?;
     let mut ranges = Ranges::new(memory, bytes);
-    read(text, names, is_tenant, &mut ranges)
+    read(text, names, may_close, &mut ranges)
         .map_err(|why| ranges.shortage.unwrap_or_else(|| Status::invalid_argument(why)))
 }
 
 #[cfg(test)]
 pub(crate) fn parse(text: &str) -> Result<File, String> {
-    parse_within(text, &Names::default(), true, &mut Reservation::default())
+    parse_within(text, &Names::default(), false, &mut Reservation::default())
         .map_err(|status| status.message().to_owned())
 }
 
 fn read(
     text: &str,
     names: &Names,
-    is_tenant: bool,
+    may_close: bool,
     ranges: &mut Ranges<'_>,
 ) -> Result<File, String> {
     let written: RawFile = limits::read(&scalars::protect(text)?)?;
@@ -282,9 +284,8 @@ fn read(
     if switches.is_empty() && shared != RuleList::default() {
         return Err("rules: they apply to the switches of the file, and it names none; next: list them, as in switches: {s1: , s2: }, or all, as in switches: {'*': }".to_owned());
     }
-    if shared.default_deny && !is_tenant {
-        switches.entry("*".to_owned()).or_default();
-    }
+    let closes_others = shared.default_deny && may_close && !switches.contains_key("*");
+    switches.extend(closes_others.then(|| ("*".to_owned(), None)));
     let mut own = BTreeMap::<Dpid, Keys>::new();
     let mut wanted = BTreeMap::<Dpid, Desired>::new();
     let mut footprints = HashMap::new();
@@ -339,7 +340,7 @@ fn read(
             }
         }
     }
-    let with_own_rules = own.iter().filter(|it| it.1.has_list()).map(|it| *it.0).collect();
+
     policy.lists = lists(own, &for_all, ranges)?;
     let list_places = policy
         .lists
@@ -348,7 +349,7 @@ fn read(
         .flat_map(|(place, list)| list.switches.iter().map(move |dpid| (dpid.clone(), place)));
     let file = File {
         list_places: list_places.collect(),
-        with_own_rules,
+        closes_others,
         switches: wanted,
         footprints,
         policy,
