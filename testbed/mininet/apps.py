@@ -98,11 +98,17 @@ FILTER = """
 import os, time
 from baton.app import PASS, App
 app = App()
-app.on_gained(lambda switch: switch.flow("priority=100,icmp,actions=controller"))
+
+@app.on_gained
+def ask(switch):
+    assert not switch.state.get("fails")
+    switch.flow("priority=100,icmp,actions=controller")
 
 @app.on_packet
 def look(switch, packet):
-    switch.state["seen"] = True
+    switch.state["fails"] = switch.state.get("fails") or b"fail" in packet.data
+    if b"deny" in packet.data:
+        return None
     if b"slow" in packet.data:
         time.sleep(1.5)
     if b"exit" in packet.data:
@@ -342,6 +348,10 @@ def defaults(_):
             wait_until("forwarding", lambda: not lost(h1, "10.0.0.2", 1))
         blocked.send_signal(signal.SIGINT)
         assert " 0 received" in (said := blocked.communicate()[0]), said
+        assert " 1 received" in h1.cmd(f"ping -n -c 1 -W 5 -p {b'fail'.hex()} 10.0.0.2")
+        net["s1"].dpctl("del-flows")
+        wait_until("forwarding after a failed on_gained", lambda: not lost(h1, "10.0.0.2", 1))
+        assert received_none(h1, f"-p {b'deny'.hex()} 10.0.0.2")
     return "ok"
 
 

@@ -107,7 +107,8 @@ class App(Handlers):
             oldest: The oldest version that `on_upgrade` converts; by default all, if there is such a handler.
                 A node takes no switch whose state is older, or newer than `version`.
             network: Whether it wants to see links and hosts.
-            guards: Whether its packets are dropped while it is down. Set it to False if it only observes: they then skip it.
+            guards: Whether its packets are dropped while it is down.
+                Set it to False if it only observes: they then skip it.
             durable: The beginnings of the keys of `switch.state` that survive a stop of all nodes; True for all keys.
         """
         super().__init__()

@@ -264,7 +264,9 @@ impl Apps {
     pub(super) fn follow_agendas(&mut self, cx: &mut Cx<'_, impl Io>, unix_ms: u64) {
         let mut next_ms: Option<u64> = None;
         for app in 0..self.desks.len() {
-            self.restore_guard(cx, app);
+            if matches!(self.chain.presence(app), Presence::Away | Presence::Out) {
+                self.restore_guard(cx, app);
+            }
             let (desk, is_up) =
                 (&mut self.desks[app], matches!(self.chain.presence(app), Presence::Up { .. }));
             let Some(agenda) = desk.agenda.as_mut().filter(|_| is_up) else { continue };

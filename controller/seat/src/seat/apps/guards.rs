@@ -1,21 +1,40 @@
 //! Restores the flows of applications. A switch that has lost them would otherwise forward what they stop.
 
 use super::Apps;
-use crate::apps::chain::Presence;
+
 use crate::seat::cx::Cx;
 use crate::seat::{Io, Right};
 use baton_app::Change;
 use openflow::framing::Frames;
 use openflow::{Action, FlowMod, FlowModCommand, Instruction, Message, PortNo, Version, Xid};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// The key of those flows, beside the agenda and in the log.
 const FLOWS: &str = "guard";
 
+/// A loss of the switch's flows. Until all flows of the applications are back, one of them may send a packet that another stops.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Wipe {
+    /// Whether the applications have yet to write their flows.
+    is_open: bool,
+    /// The barrier behind those flows, until it has returned.
+    barrier: Option<Xid>,
+    /// The turns of the packet-ins that were raised meanwhile.
+    turns: Range<u64>,
+}
+
 impl Apps {
+    fn next_arrival(&self, cx: &Cx<'_, impl Io>) -> u64 {
+        self.turns + cx.gate.backlog().len() as u64 + 1
+    }
+
     /// Takes in that somebody has deleted Baton's flows, and so probably those of the applications too.
-    pub(crate) fn lose_flows(&mut self) {
-        if self.leads && !std::mem::replace(&mut self.is_wiped, true) {
+    pub(crate) fn lose_flows(&mut self, cx: &Cx<'_, impl Io>) {
+        if self.leads && !self.wipe.is_open {
+            let is_over = self.wipe.turns.end <= self.turns + 1;
+            let first = if is_over { self.next_arrival(cx) } else { self.wipe.turns.start };
+            self.wipe = Wipe { is_open: true, barrier: None, turns: first..u64::MAX };
             self.desks.iter_mut().for_each(|desk| desk.is_unguarded = true);
             self.chain.regain();
             self.start_over();
@@ -24,14 +43,31 @@ impl Apps {
 
     /// Returns whether Baton's forwarding must not return yet.
     pub(crate) fn is_wiped(&self) -> bool {
-        self.is_wiped
+        self.wipe.is_open
     }
 
     /// Returns whether the applications' flows have just returned.
-    pub(crate) fn end_wipe(&mut self) -> bool {
-        let is_over = self.is_wiped && (!self.leads || self.chain.have_all_gained());
-        self.is_wiped &= !is_over;
+    pub(crate) fn end_wipe(&mut self, out: &mut impl Io) -> bool {
+        let is_over = self.wipe.is_open && (!self.leads || self.chain.have_all_gained());
+        if is_over {
+            (self.wipe.is_open, self.wipe.barrier) =
+                (false, Some(out.send(&Message::BarrierRequest)));
+        }
         is_over
+    }
+
+    /// Takes in the end of a barrier; returns whether it is the one behind those flows.
+    pub(super) fn confirm_flows(&mut self, cx: &Cx<'_, impl Io>, xid: Xid) -> bool {
+        let is_ours = self.wipe.barrier.take_if(|barrier| *barrier == xid).is_some();
+        if is_ours {
+            self.wipe.turns.end = self.next_arrival(cx);
+        }
+        is_ours
+    }
+
+    /// Returns whether the packet-in at hand may have missed a flow that stops it.
+    pub(super) fn has_missed_flows(&self) -> bool {
+        self.wipe.turns.contains(&self.turns)
     }
 
     /// Keeps those of an application's first commands that stop packets.
@@ -68,11 +104,10 @@ impl Apps {
             .then(|| (key.clone(), 0, vec![Change { key: FLOWS.to_owned(), value }]))
     }
 
-    /// The caller has checked the lease.
+    /// Writes those flows for an application that cannot. The caller has checked the lease.
     pub(super) fn restore_guard(&mut self, cx: &mut Cx<'_, impl Io>, app: usize) {
         let desk = &mut self.desks[app];
-        if matches!(self.chain.presence(app), Presence::Away | Presence::Out)
-            && std::mem::take(&mut desk.is_unguarded)
+        if std::mem::take(&mut desk.is_unguarded)
             && let Some(bytes) = self
                 .replica
                 .state(&desk.key)

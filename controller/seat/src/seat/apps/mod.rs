@@ -66,8 +66,7 @@ pub(super) struct Apps {
     leads: bool,
     /// Whether this node has had the state once, or has had nobody to get it from.
     is_admitted: bool,
-    /// Whether the switch has lost its flows, and the applications have not written theirs again.
-    is_wiped: bool,
+    wipe: guards::Wipe,
     /// Whether standbys wait for an entry, even an empty one.
     owes_entry: bool,
     /// The node that was last asked for the state.
@@ -109,7 +108,7 @@ impl Apps {
             ready: None,
             leads: false,
             is_admitted: false,
-            is_wiped: false,
+            wipe: Default::default(),
             owes_entry: false,
             asked: None,
             awaited: None,
@@ -191,7 +190,7 @@ impl Apps {
         message: &Message,
     ) -> bool {
         let ends_barrier = matches!(message, Message::BarrierReply | Message::Error(_));
-        (ends_barrier && self.conditions.handle_reply(cx.out, xid))
+        (ends_barrier && (self.conditions.handle_reply(cx.out, xid) || self.confirm_flows(cx, xid)))
             || self.end_errand(cx, xid, message)
     }
 

@@ -68,6 +68,9 @@ impl Apps {
                 }
                 Err(why) => {
                     cx.out.report(SeatEvent::AppFailed(app, &why));
+                    if job.event == Event::Gained {
+                        self.restore_guard(cx, app);
+                    }
                     // Later replies rest on changes that have not been made.
                     if !reply.changes.is_empty()
                         || replies.any(|(_, later)| !later.changes.is_empty())
@@ -78,7 +81,7 @@ impl Apps {
                 }
             }
         }
-        verdict
+        if self.has_missed_flows() { Verdict::Consume } else { verdict }
     }
 
     /// Checks a reply, and takes its commands.

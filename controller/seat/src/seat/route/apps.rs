@@ -145,7 +145,7 @@ impl<A: App> Seat<A> {
             while self.step(out) {}
         }
         self.publish_state(out);
-        if self.apps.as_mut().is_some_and(|apps| apps.end_wipe()) {
+        if self.apps.as_mut().is_some_and(|apps| apps.end_wipe(out)) {
             self.keep_tables(out);
         }
     }

@@ -56,7 +56,7 @@ impl<A: App> Seat<A> {
             && removed.reason == FlowRemovedReason::DELETE
             && matches!(Owner::of(removed.cookie), Owner::Forwarding | Owner::Pipeline(_))
         {
-            apps.lose_flows();
+            apps.lose_flows(cx!(self, out));
         }
         let flows = match message {
             Message::MultipartReply(MultipartReply {
