@@ -182,8 +182,9 @@ pub enum IdentityError {
     InUse(PathBuf),
     /// The identity is not what was written.
     #[error(
-        "{path} is missing or damaged: it does not say any more whose directory this is; the node does not start. Move the data \
-         directory away and let this machine join again with a node id that was never used",
+        "{path} is missing or damaged: it does not say any more whose directory this is; the node does not start. If the cluster has \
+         its majority, move the data directory away and let this machine join again with a node id that was never used. Otherwise: \
+         baton snapshot recover --config FILE",
         path = .0.display()
     )]
     Unreadable(PathBuf),

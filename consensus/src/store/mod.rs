@@ -139,7 +139,8 @@ pub enum StoreError {
     /// The file that names the release is not what was written.
     #[error(
         "{path} is damaged: it does not say any more which release can read what is beside it; the node does not start, \
-         and nothing was changed. Next: restore the file, or let this machine join again with a node id that was never used",
+         and nothing was changed. Next: restore the file, or let this machine join again with a node id that was never used. \
+         If the cluster has no majority: baton snapshot recover --config FILE",
         path = .0.display()
     )]
     UnknownRelease(PathBuf),

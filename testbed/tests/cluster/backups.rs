@@ -53,7 +53,13 @@ async fn one_survivor_founds_a_cluster_with_all_that_was_declared() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: starts real nodes"]
-async fn a_lone_node_keeps_snapshots_and_recovers_all_before_a_damaged_record() {
+async fn a_lone_node_recovers_its_last_snapshot_or_all_before_a_damaged_record() {
+    for has_snapshots in [true, false] {
+        recover_from_a_flipped_bit(has_snapshots).await;
+    }
+}
+
+async fn recover_from_a_flipped_bit(has_snapshots: bool) {
     let options = Options { nodes: 1, ..configured("[backup]\ninterval_ms = 1000\n") };
     let mut lab = start_with(1, options).await;
     let (data, config) = (lab.cluster.data(1), text(&lab.cluster.configuration(1)));
@@ -62,8 +68,15 @@ async fn a_lone_node_keeps_snapshots_and_recovers_all_before_a_damaged_record() 
         expect(&lab.cluster, &add, DONE).await;
     }
     let kept = || fs::read_dir(data.join("snapshots")).map_or(0, Iterator::count);
-    until("three snapshots", async || ensure(kept() == 3, kept())).await;
+    let has_it = |file: fs::DirEntry| {
+        fs::read(file.path()).is_ok_and(|bytes| bytes.windows(13).any(|it| it == b"the-last-flow"))
+    };
+    let have_it = || fs::read_dir(data.join("snapshots")).unwrap().flatten().all(has_it);
+    until("three new snapshots", async || ensure(kept() == 3 && have_it(), kept())).await;
     lab.cluster.stop(1).await.unwrap();
+    if !has_snapshots {
+        fs::remove_dir_all(data.join("snapshots")).unwrap();
+    }
     let mut bytes = fs::read(data.join("log/db")).unwrap();
     let at = bytes.windows(13).position(|it| it == b"the-last-flow").unwrap();
     bytes[at] ^= 1;
@@ -78,7 +91,7 @@ async fn a_lone_node_keeps_snapshots_and_recovers_all_before_a_damaged_record() 
     lab.cluster.run(1).unwrap();
     lab.settled().await.unwrap();
     let flows = expect(&lab.cluster, "flow list", DONE).await.stdout;
-    assert!(flows.contains("early") && !flows.contains("last"), "{flows}");
+    assert!(flows.contains("early") && flows.contains("last") == has_snapshots, "{flows}");
 }
 
 fn text(path: &Path) -> String {

@@ -34,7 +34,12 @@ pub(crate) async fn save(dir: &Path, consensus: &Consensus, registry: &Registry)
 /// Leaves that state to the next sessions.
 pub(crate) fn load(dir: &Path, consensus: &Consensus, registry: &Registry) {
     let parked = consensus::take_record::<Parked>(dir, FILE).unwrap_or_else(|error| {
-        tracing::error!(%error, "the applications' state is lost");
+        // The whole error advises on a node that does not start.
+        let error = match error {
+            consensus::StoreError::Damaged(damage) => damage.to_string(),
+            other => other.to_string(),
+        };
+        tracing::error!(error, "the applications' state is lost");
         None
     });
     let own = parked.filter(|(cluster, _)| *cluster == consensus.cluster());

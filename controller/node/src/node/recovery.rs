@@ -11,7 +11,7 @@ use baton_log::audit::restored::{Recheck, Restored};
 use baton_metrics::clock::{next_round, unix_ms};
 use baton_proto::peer::{Affiliation, GreetRequest};
 use baton_transport::security::Security;
-use consensus::{Archive, IdentityError, Origin, Replacement, StartError};
+use consensus::{Archive, Damage, IdentityError, Origin, Replacement, StartError, StoreError};
 use migration::NodeId;
 use state::{Command, Level, Lineage, Naming, Op, Ownership, Refusal};
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,12 +57,26 @@ type Found = BTreeMap<String, Option<Affiliation>>;
 
 impl Recovery {
     /// Compares the source with this node's data, and with all nodes that answer.
-    pub async fn check(config: Config, snapshot: Option<Archive>) -> Result<Self, RecoveryError> {
+    ///
+    /// In place of own data that is damaged, the source is the node's last snapshot, if that has more.
+    pub async fn check(
+        config: Config,
+        mut snapshot: Option<Archive>,
+    ) -> Result<Self, RecoveryError> {
         let security = Security::load(&config).map_err(unchanged)?;
         let mut left_out = None;
         let (own, runs) = match Archive::of_damaged_directory(&config.data_dir, unix_ms()) {
             Ok(Some((own, lost))) => {
                 left_out = lost.filter(|_| snapshot.is_none());
+                let has_more = |(it, _): &(Archive, _)| {
+                    it.origin.cluster == own.origin.cluster
+                        && it.origin.applied > own.origin.applied
+                };
+                if left_out.is_some()
+                    && let Some(last) = last_snapshot(&config).filter(has_more)
+                {
+                    (snapshot, left_out) = Some(last).unzip();
+                }
                 (Some(own), false)
             }
             Ok(None) => (None, false),
@@ -72,6 +86,16 @@ impl Recovery {
             }
             // Damaged data is set aside like any other.
             Err(_) if snapshot.is_some() => (None, false),
+            Err(
+                StartError::Identity(IdentityError::Unreadable(path))
+                | StartError::Store(
+                    StoreError::UnknownRelease(path) | StoreError::Damaged(Damage { path, .. }),
+                ),
+            ) => {
+                let why = format!("{} is damaged, and the node has no snapshot", path.display());
+                (snapshot, left_out) = Some(last_snapshot(&config).ok_or(unchanged(why))?).unzip();
+                (None, false)
+            }
             Err(error) => return Err(unchanged(error)),
         };
         let mut objections = Vec::new();
@@ -179,6 +203,19 @@ pub(super) async fn check_again(config: &Config, security: &Security) -> Result<
         text = format!("{text} (not recorded: {error})");
     }
     Err(RunError::Unwanted(text))
+}
+
+/// Returns the newest intact snapshot that the node has saved by itself, and what it lacks.
+fn last_snapshot(config: &Config) -> Option<(Archive, String)> {
+    let found = crate::backup::found_in(&config.backup.beside(&config.data_dir).dir);
+    found.into_iter().rev().find_map(|(file, _)| {
+        let archive = Archive::from_bytes(&std::fs::read(&file).ok()?).ok()?;
+        let (last, file) = (archive.origin.applied, file.display());
+        let lacks = format!(
+            "any changes after entry {last} of the log; the data is damaged, so {file} is used"
+        );
+        Some((archive, lacks))
+    })
 }
 
 fn seeds(config: &Config) -> impl Iterator<Item = &String> {
