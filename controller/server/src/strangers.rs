@@ -10,9 +10,10 @@ use tonic::Status;
 pub(crate) fn refusing() -> Router {
     Router::new().fallback(async |headers: HeaderMap| {
         let group = platform::group_name();
+        let join = format!(", or join that group: sudo usermod -aG {group} $USER");
+        let join = if group == "root" { "" } else { &join };
         let status = Status::permission_denied(format!(
-            "this port admits only root, the node's user and the group {group}: nothing was changed; next: use sudo, or join that \
-             group: sudo usermod -aG {group} $USER"
+            "this port admits only root, the node's user and the group {group}: nothing was changed; next: use sudo{join}"
         ));
         let kind = headers.get(CONTENT_TYPE);
         let is_grpc = kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"));

@@ -241,7 +241,11 @@ fn person(common: &Common) -> Result<Option<ClientMaterial>, Failure> {
 fn unreachable(error: &Unreachable) -> Failure {
     let met =
         |wanted: fn(&ConnectError) -> bool| error.tried.iter().any(|(_, trouble)| wanted(trouble));
-    let (exit, hint) = if met(|it| matches!(it, ConnectError::Refused(_))) {
+    let (exit, hint) = if met(
+        |it| matches!(it, ConnectError::Refused(why) if why.contains("next:")),
+    ) {
+        (Exit::NotAuthorised, "nothing has changed")
+    } else if met(|it| matches!(it, ConnectError::Refused(_))) {
         (
             Exit::NotAuthorised,
             "use a certificate folder of this cluster (--tls DIR or BATON_TLS), made by: baton pki issue person NAME --role viewer|operator|admin",

@@ -76,7 +76,7 @@ async fn another_user_of_the_machine_controls_no_plain_port() {
         (format!("{curl} -d '{{}}' http://{rest}/stats/flowentry/add"), 22),
     ] {
         let (ended, text) = as_nobody(line).await;
-        assert!(ended == Some(code) && text.contains("sudo usermod -aG"), "{ended:?}: {text}");
+        assert!(ended == Some(code) && text.contains("next: use sudo"), "{ended:?}: {text}");
     }
     assert_eq!(as_nobody(format!("{curl} http://{http}/metrics")).await.0, Some(0));
     let peer = format!("{curl} --http2-prior-knowledge http://{}/", cluster.peer(1));
