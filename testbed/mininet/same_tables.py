@@ -32,7 +32,7 @@ from harness import (
     released_baton,
     running_cluster,
 )
-from sites import Trial, ip
+from sites import SETTINGS, Trial, ip
 
 # A flow's age has milliseconds, and Open vSwitch reads its clock once for many flows.
 AGE_ERROR_S = 0.05
@@ -49,6 +49,8 @@ def main() -> None:
     options = parser.parse_args()
     sandbox.enter()
     Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
+    # The last release has treated an edge port without settings as a trunk.
+    SETTINGS[SETTINGS.index("")] = "vlan_mode=trunk"
     newest, counts = find_baton(), Counter()
     os.environ["BATON"] = released_baton()
     for seed in options.seeds or range(options.first, options.first + options.sites):
@@ -182,13 +184,13 @@ def tables(switches: list[str]) -> set[tuple[str, str, str]]:
 
 
 def ages(switches: list[str]) -> dict[tuple[str, str], float]:
-    """Returns the seconds for which each flow has been at its switch. Flows that time out follow the traffic, and are left out."""
+    """Returns the seconds for which each flow has been at its switch. The cursor and flows that time out follow the traffic, and are left out."""
     counters = re.compile(r" (duration|n_packets|n_bytes|idle_age)=[^,]*,")
     return {
         (switch, counters.sub("", line)): float(age[1])
         for switch in switches
         for line in ofctl("dump-flows", switch).splitlines()
-        if (age := re.search(r"duration=([\d.]+)s", line)) and "_timeout=" not in line
+        if "cookie=0xba03" not in line and (age := re.search(r"duration=([\d.]+)s", line)) and "_timeout=" not in line
     }
 
 
