@@ -11,6 +11,7 @@ Ends with one JSON object; exits 0 only if all is well.
 # scenario(long, busy, tls): versions
 # scenario(long, busy, tls): examples
 # scenario(long, busy, tls): started
+# scenario(long, waits): renamed
 # scenario(short, busy): absent agenda defaults
 # scenario(long, busy, tls): python rust --migrations 1000 --kills 50
 
@@ -123,7 +124,7 @@ def upgrade(switch, version):
 
 
 def main():
-    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started, absent, agenda, defaults)}
+    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started, absent, agenda, defaults, renamed)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=list(parts))
     parser.add_argument("--migrations", type=int, default=30)
@@ -352,6 +353,29 @@ def defaults(_):
         net["s1"].dpctl("del-flows")
         wait_until("forwarding after a failed on_gained", lambda: not lost(h1, "10.0.0.2", 1))
         assert received_none(h1, f"-p {b'deny'.hex()} 10.0.0.2")
+    return "ok"
+
+
+def renamed(_):
+    """A guard gets another name node by node. Some node always serves the switch, and nothing passes the guard."""
+    old, new = (Path(tempfile.mkdtemp(), name) for name in ("old.py", "new.py"))
+    for file in (old, new):
+        file.write_text(FILTER)
+    with network(old) as net:
+        h1, cluster = net["h1"], net.cluster
+        wait_until("the filter", lambda: "icmp" in net["s1"].dpctl("dump-flows", "table=0") and not lost(h1, "10.0.0.2", 1))
+        denied = h1.popen(f"ping -n -i 0.01 -p {b'deny'.hex()} 10.0.0.2".split(), text=True)
+        cluster.apps["chain"] = [str(new)]
+        for node in (1, 2, 3):
+            cluster.processes[node].terminate()
+            cluster.processes[node].wait()
+            cluster.start_node(node)
+            wait_until("its session", lambda node=node: "session up" in log_of(cluster, node).rpartition("serving node")[2])
+            wait_until("an answer", lambda: not lost(h1, "10.0.0.2", 1))
+            assert "switch forget" not in net.problems()
+        settle(cluster)
+        denied.send_signal(signal.SIGINT)
+        assert " 0 received" in (said := denied.communicate()[0]), said
     return "ok"
 
 

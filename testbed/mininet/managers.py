@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Baton as the OVSDB manager of Open vSwitch: the lists follow the nodes, and no flow or frame is lost.
 
-sudo python3 testbed/mininet/managers.py [plain|tls|minority|certificates|secured]
+sudo python3 testbed/mininet/managers.py [plain|tls|minority|certificates|secured|outage]
 """
 
 import json
@@ -20,6 +20,7 @@ from harness import (
     Net,
     add_bridge,
     kill,
+    lost,
     metric,
     ofctl,
     sh,
@@ -32,7 +33,7 @@ OVS_CTL = "/usr/share/openvswitch/scripts/ovs-ctl"
 # Nothing listens there.
 FOREIGN = "tcp:127.0.0.1:9"
 RATE = 50
-# What the default delivery may repeat when the owner of one switch is killed.
+# What the kill of an owner may repeat while a new standby is not in sync.
 MAX_REPEATED = 32
 
 
@@ -186,6 +187,28 @@ def try_plain():
 # scenario(short, waits)
 def try_tls():
     return follow(tls=True)
+
+
+# scenario(long, waits)
+def try_outage() -> None:
+    """A managed bridge keeps its access rules without a node, for longer than one that falls back to learning by itself."""
+    pool = Pool()
+    with network(pool, Line(2)) as net:
+        h1, h2 = net.hosts
+        for switch in net.switches:
+            vsctl("del-fail-mode", switch.name)
+        pool.set_up()
+        pool.settle()
+        wait_until("every host", lambda: net.missing() == [])
+        file = pool.place() / "deny.yaml"
+        file.write_text("switches: {s1: , s2: }\nrules: [deny: {proto: icmp}]")
+        pool.ask("apply", "-f", str(file))
+        wait_until("the rule", lambda: lost(h1, h2.IP(), 1))
+        kill(pool, [1, 2, 3])
+        assert " 0 received" in (said := h1.cmd(f"ping -n -c 40 -W 1 {h2.IP()}")), said
+        for switch in net.switches:
+            vsctl("del-fail-mode", switch.name)
+        wait_until("the fall-back of the control", lambda: not lost(h1, h2.IP(), 1))
 
 
 # scenario(long, waits)
