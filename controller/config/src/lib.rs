@@ -217,7 +217,10 @@ impl Config {
             ConfigError::new("", problem).at(&origin)
         })?;
         let text = text::decode(&bytes).map_err(|why| ConfigError::new("", why).at(&origin))?;
-        let (file, config) = Self::read(&origin, &text, variables(), check)?;
+        let (file, mut config) = Self::read(&origin, &text, variables(), check)?;
+        if let Some(by_name) = config.by_name.as_mut().filter(|it| it.founders > 0) {
+            by_name.founded = Some(path.with_added_extension("founded"));
+        }
         let data_dir = volume::data_dir(&config.data_dir, platform::user_id());
         Ok((file, Self { data_dir, ..config }))
     }

@@ -13,6 +13,8 @@ pub struct ByName {
     pub seeds: Vec<String>,
     /// How many seeds, from the first on, found the cluster.
     pub founders: usize,
+    /// The file beside the configuration that says that those have done so.
+    pub founded: Option<std::path::PathBuf>,
     /// How long a node without a vote may be stopped before it is removed.
     pub remove_after: Option<Duration>,
     /// Whether a node that is down counts as stopped.
@@ -63,6 +65,7 @@ impl ByName {
             name,
             seeds: seeds.clone(),
             founders,
+            founded: None,
             remove_after,
             removes_crashed: file.cluster.remove_crashed,
         }))

@@ -49,6 +49,10 @@ async fn one_configuration_founds_joins_and_replaces_a_lost_disk() {
     }
     cluster.run_all().unwrap();
     until_logged(&cluster, 1, "run baton snapshot recover").await;
+    // So does their configuration, when that node is away too.
+    cluster.kill_all().await.unwrap();
+    (1..=3).for_each(|machine| cluster.run(machine).unwrap());
+    until_logged(&cluster, 1, ".founded and restart").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -32,6 +32,7 @@ pub(super) async fn obtain(
     security.check_number(dir.number())?;
     let address = config.advertised.peer.clone();
     if let Some(node) = dir.number() {
+        traces::note_founding(by_name);
         let (founders, seeds) = (dir.founders().to_vec(), by_name.seeds.clone());
         return Ok(Enrolled { node, naming, founders, has_founded: false, seeds });
     }
@@ -49,13 +50,14 @@ pub(super) async fn obtain(
         .serve_with_incoming_shutdown(others, pending());
     // Otherwise the service manager's start timeout would expire.
     service::notify(service::State::Ready);
-    let objection = traces::objection(config);
+    let objection = traces::objection(config).or_else(|| traces::former_founding(by_name));
     let (enrolled, cluster) = tokio::select! {
         found = search.run(by_name, objection.as_deref()) => found.map_err(RunError::Unwanted)?,
         Err(error) = server => return Err(failed(error.to_string())),
     };
     dir.assign(enrolled.node, cluster, enrolled.founders.clone())
         .map_err(|error| not_started(config, error))?;
+    traces::note_founding(by_name);
     tracing::info!(name, node = %enrolled.node, "this node has its number");
     Ok(enrolled)
 }
