@@ -82,9 +82,11 @@ fn runs_issue_every_command_of_the_log() {
     let runs = CASES.map(|(kinds, seed)| {
         format!("campaign --runs=1 --episodes=1 --no-reduce --only={kinds} --seed={seed}")
     });
-    for arguments in
-        runs.iter().map(String::as_str).chain(["script large-drain", "script full-gate"])
-    {
+    for arguments in runs.iter().map(String::as_str).chain([
+        "script large-drain",
+        "script full-gate",
+        "script cold-start",
+    ]) {
         let summary = simulator(arguments);
         missing.retain(|name| summary.split_whitespace().all(|word| word != *name));
     }
