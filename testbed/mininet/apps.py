@@ -329,7 +329,7 @@ def defaults(_):
         wait_until("the filter", lambda: "icmp" in net["s1"].dpctl("dump-flows", "table=0") and not lost(h1, "10.0.0.2", 1))
         for count, word in enumerate((b"slow", b"exit"), 1):
             settle(cluster)
-            others = h1.popen("ping -n -c 20 -i 0.1 -w 40 10.0.0.2".split(), text=True)
+            others = h1.popen("ping -n -c 20 -i 0.1 -w 40 10.0.0.2", text=True)
             assert " 0 received" in h1.cmd(f"ping -n -c 1 -W 0.1 -p {word.hex()} 10.0.0.2")
             said = others.communicate()[0]
             assert all(f"icmp_seq={number} " in said for number in range(1, 21)), said
@@ -343,7 +343,7 @@ def defaults(_):
         assert cluster.ask("app", "state", "filter", "s1")["version"] == 1
         assert call(net, "PUT", "firewall/blocked/10.0.0.3") == "10.0.0.3"
         wait_until("the block", lambda: lost(h3, "10.0.0.2", 1))
-        blocked = h3.popen("ping -n -i 0.002 10.0.0.2".split(), text=True)
+        blocked = h3.popen("ping -n -i 0.002 10.0.0.2", text=True)
         for _ in range(3):
             net["s1"].dpctl("del-flows")
             wait_until("forwarding", lambda: not lost(h1, "10.0.0.2", 1))

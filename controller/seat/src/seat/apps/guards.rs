@@ -30,7 +30,7 @@ impl Apps {
     }
 
     /// Takes in that somebody has deleted Baton's flows, and so probably those of the applications too.
-    pub(crate) fn lose_flows(&mut self, cx: &Cx<'_, impl Io>) {
+    pub(crate) fn lose_flows(&mut self, cx: &mut Cx<'_, impl Io>) {
         if self.leads && !self.wipe.is_open {
             let is_over = self.wipe.turns.end <= self.turns + 1;
             let first = if is_over { self.next_arrival(cx) } else { self.wipe.turns.start };
