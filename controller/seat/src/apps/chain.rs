@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Each application gets its events in the order in which they take effect, and answers each as if the earlier ones had. If one does
-//! not, the chain [restarts](Chain::restart).
+//! not, the chain restarts.
 
 use super::agenda::Source;
 use super::effects::is_flood;
