@@ -100,7 +100,9 @@ mod tests {
         assert!(!releases.is_recent(NODE, ""));
         let refusal = releases.check(NODE, "0.5.0").unwrap_err();
         assert!(refusal.starts_with("node 2 runs Baton 0.5.0,"), "{refusal}");
-        assert!(!releases.is_recent(NODE, "") && releases.old_peer().is_some());
+        let old = OldPeer { node: NODE, release: "0.5.0".to_owned() };
+        assert_eq!(refusal, format!("{old}; nothing was changed. Next: {}", OldPeer::NEXT));
+        assert_eq!((releases.is_recent(NODE, ""), releases.old_peer()), (false, Some(old)));
         assert_eq!((releases.is_recent(NODE, OWN), releases.old_peer()), (true, None));
         releases.check(NodeId(3), "0.6.0").unwrap();
         assert!(releases.is_recent(NodeId(3), ""));

@@ -25,12 +25,12 @@ async fn kill_the_owner(lab: &mut Lab) {
 #[ignore = "test-all: starts real nodes"]
 async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
     let mut lab = start_with(1, Options::default()).await;
-
     until_in_force(&lab, "exactly-once").await;
     kill_the_owner(&mut lab).await;
     once_and_in_order(&lab).await;
     let delivery = &expect(&lab.cluster, "switch show s1", DONE).await.json["delivery"];
     assert!(delivery["replayed"].as_u64() > Some(0) && delivery["gaps"] == 0, "{delivery}");
+    expect(&lab.cluster, "switch set s1 --delivery Exactly-Once", DONE).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
