@@ -7,6 +7,7 @@ use crate::{
     Topology, Vlans, WiredVlans,
 };
 use openflow::{Answer, Dpid, ErrorCode, FlowStats, Message, PacketIn, PortNo, PortStatus, Xid};
+use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -100,7 +101,7 @@ pub enum AppEvent {
 }
 
 /// An IP address that two hosts answer for.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Duplicate {
     /// The address.
     pub address: IpAddr,
@@ -108,6 +109,14 @@ pub struct Duplicate {
     pub here: (Station, PortNo),
     /// The other host, and its switch and port.
     pub there: (Station, Dpid, PortNo),
+}
+
+/// For how long a switch has sent more packet-ins than its owners answer, and for how long it has not done so since.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[allow(missing_docs, reason = "the type's text names both")]
+pub struct Shedding {
+    pub over_for: Duration,
+    pub calm_for: Duration,
 }
 
 /// Where the receiver of a frame is, by the table of hosts and the shortest paths.
@@ -219,20 +228,50 @@ pub trait App: Send {
         false
     }
 
-    /// Returns the state for the switch's next owner.
-    fn export(&self) -> Vec<u8>;
-
-    /// Adopts the state of the switch's last owner.
-    fn import(&mut self, bytes: &[u8]) -> Result<(), ImportError>;
-
-    /// Returns what has changed since [`Self::export`] returned `copy`. Packet-ins wait while this is sent.
-    fn export_changes(&self, _copy: &[u8]) -> Vec<u8> {
-        self.export()
+    /// Returns how long ago any owner has last called [`Self::tick`].
+    fn since_tick(&self) -> Duration {
+        Duration::ZERO
     }
 
-    /// Applies such changes to the state that was imported last.
-    fn import_changes(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
-        self.import(bytes)
+    /// Returns the state for the switch's next owner.
+    fn export(&self, now: Duration) -> Vec<u8>;
+
+    /// Adopts the state of the switch's last owner, or an early copy of it.
+    fn import(&mut self, bytes: &[u8], now: Duration) -> Result<(), ImportError>;
+
+    /// Returns an early copy, which the next owner gets while this one goes on.
+    fn export_copy(&self, now: Duration) -> Vec<u8> {
+        self.export(now)
+    }
+
+    /// Returns what that `copy` lacks by now. Packet-ins wait while this is sent.
+    fn export_changes(&self, _copy: &[u8], now: Duration) -> Vec<u8> {
+        self.export(now)
+    }
+
+    /// Applies such changes to the copy that was imported last.
+    fn import_changes(&mut self, bytes: &[u8], now: Duration) -> Result<(), ImportError> {
+        self.import(bytes, now)
+    }
+
+    /// Returns what is known of the switch, for the standbys and for this node's next session.
+    fn knowledge(&self, _now: Duration) -> Vec<u8> {
+        Vec::new()
+    }
+
+    /// Returns a number that changes with that knowledge, unless only its times do; `None` if the application keeps none.
+    fn knowledge_digest(&self) -> Option<u64> {
+        None
+    }
+
+    /// Keeps such knowledge, in case this node takes the switch over without a hand-over.
+    fn import_knowledge(&mut self, _bytes: &[u8], _now: Duration) -> Result<(), ImportError> {
+        Ok(())
+    }
+
+    /// Returns the times that decide about the overload meter, if they follow the switch.
+    fn shedding(&mut self) -> Option<&mut Shedding> {
+        None
     }
 
     /// Another node owns the switch now.

@@ -3,7 +3,7 @@
 //! An [`App`] serves one switch and keeps only that switch's state. The crate has no sockets, clock, randomness or logging, and
 //! does not know which node owns a switch.
 //!
-//! Each module imports only those before it: `stats`, `packet`, `discovery`, `hosts`, `policy`, `declared`, `pipeline`, `app`, `forwarding`.
+//! Each module imports only those before it: `stats`, `time`, `packet`, `discovery`, `hosts`, `policy`, `declared`, `pipeline`, `app`, `forwarding`.
 
 mod app;
 pub mod declared;
@@ -16,8 +16,9 @@ mod policy;
 mod stats;
 #[cfg(test)]
 mod tests;
+mod time;
 
-pub use app::{App, AppEvent, Choice, Context, Duplicate, Egress, Out, Route};
+pub use app::{App, AppEvent, Choice, Context, Duplicate, Egress, Out, Route, Shedding};
 pub use discovery::keyring::{Key, Keyring, Secret, Signer, Tag};
 pub use discovery::link::Link;
 pub use discovery::loops::{Loop, LoopCause};

@@ -64,7 +64,24 @@ pub(super) fn link(from: u64, from_port: u32, to: u64, to_port: u32) -> Link {
     Link { from: Dpid(from), from_port, to: Dpid(to), to_port }
 }
 
-fn host(number: u8) -> MacAddr {
+pub(super) fn counters(rx_packets: u64) -> openflow::PortStats {
+    openflow::PortStats {
+        port_no: PortNo(1),
+        duration_sec: 0,
+        duration_nsec: 0,
+        rx_packets,
+        tx_packets: 0,
+        rx_bytes: 0,
+        tx_bytes: 0,
+        rx_dropped: 0,
+        tx_dropped: 0,
+        rx_errors: 0,
+        tx_errors: 0,
+        properties: Vec::new(),
+    }
+}
+
+pub(super) fn host(number: u8) -> MacAddr {
     MacAddr([2, 0, 0, 0, 0, number])
 }
 
@@ -72,7 +89,7 @@ fn frame(dst: MacAddr, src: MacAddr, ethertype: u16, payload: &[u8]) -> Bytes {
     [&dst.0[..], &src.0, &ethertype.to_be_bytes(), payload].concat().into()
 }
 
-fn packet_in(in_port: u32, data: Bytes) -> PacketIn {
+pub(super) fn packet_in(in_port: u32, data: Bytes) -> PacketIn {
     PacketIn {
         buffer_id: BufferId::NO_BUFFER,
         total_len: data.len() as u16,
@@ -85,7 +102,7 @@ fn packet_in(in_port: u32, data: Bytes) -> PacketIn {
 }
 
 /// Returns the key of a node.
-fn key(node: u64) -> Key {
+pub(super) fn key(node: u64) -> Key {
     Key::new(node, Plain(node.to_be_bytes().to_vec()))
 }
 
@@ -144,6 +161,14 @@ impl Bench {
         let mut out = Vec::new();
         what(&mut self.app, &cx, &mut out);
         out
+    }
+
+    fn export(&self) -> Vec<u8> {
+        self.app.export(self.now)
+    }
+
+    fn import(&mut self, state: &[u8]) {
+        self.app.import(state, self.now).expect("it was just exported");
     }
 
     fn pass(&mut self, time: Duration) {
@@ -498,13 +523,16 @@ fn an_address_behind_a_switch_that_is_now_elsewhere_is_forgotten() {
 fn the_next_owner_knows_what_the_last_one_knew_and_holds_nothing_down() {
     let mut source = Bench::settled();
     source.broadcast(1, 1);
-    let state = source.app.export();
+    let state = source.export();
     // The target's clock has nothing to do with the source's.
     let mut target = Bench { app: Forwarding::new(0), ..Bench::new() };
-    target.app.import(&state).expect("it was just exported");
+    target.import(&state);
     assert_eq!(answered(&target.send(2, host(2), host(1))), [1]);
     assert_eq!(answered(&target.broadcast(2, 2)), [1, 3, 4]);
-    assert_eq!(packet_outs(&target.tick()).len(), ROUND, "it probes as soon as it can");
+    target.pass(Duration::from_secs(2));
+    assert_eq!(packet_outs(&target.tick()).len(), 0);
+    target.pass(Duration::from_secs(1));
+    assert_eq!(packet_outs(&target.tick()).len(), ROUND, "3 s after the last round of the source");
 }
 
 #[test]
@@ -512,9 +540,9 @@ fn a_switch_that_moves_on_before_anything_happened_takes_all_along() {
     let mut source = Bench::settled();
     source.broadcast(1, 1);
     let mut between = Forwarding::new(0);
-    between.import(&source.app.export()).expect("it was just exported");
+    between.import(&source.export(), Duration::ZERO).expect("it was just exported");
     let mut target = Bench { app: Forwarding::new(0), ..Bench::new() };
-    target.app.import(&between.export()).expect("it was just exported");
+    target.import(&between.export(Duration::ZERO));
     assert_eq!(answered(&target.send(2, host(2), host(1))), [1]);
     assert_eq!(answered(&target.broadcast(2, 2)), [1, 3, 4]);
 }
@@ -525,27 +553,27 @@ fn addresses_that_were_learnt_by_links_in_another_topology_are_not_taken_over() 
     source.topology = Topology::new([link(SELF, 1, 2, 1), link(SELF, 3, 3, 1)]);
     source.broadcast(1, 9);
     source.broadcast(2, 8);
-    let state = source.app.export();
+    let state = source.export();
     let mut target = Bench { app: Forwarding::new(0), ..Bench::new() };
     target.topology = Topology::new([link(SELF, 1, 2, 1), link(2, 2, 3, 2)]);
-    target.app.import(&state).expect("it was just exported");
+    target.import(&state);
     assert_eq!(answered(&target.send(4, host(4), host(9))), [1, 2, 3], "9 may be elsewhere");
     assert_eq!(answered(&target.send(4, host(4), host(8))), [2], "8 is at a port of its own");
 }
 
 #[test]
 fn a_switch_that_moves_while_it_is_held_down_stays_held_down() {
-    let state = Bench::new().app.export();
+    let state = Bench::new().export();
     let mut target = Bench { app: Forwarding::new(0), ..Bench::new() };
-    target.app.import(&state).expect("it was just exported");
+    target.import(&state);
     assert_eq!(target.broadcast(1, 1), []);
 }
 
 #[test]
 fn a_standby_that_is_handed_a_switch_by_a_fresh_owner_trusts_the_log() {
-    let state = Bench::new().app.export();
+    let state = Bench::new().export();
     let mut standby = Bench::standby(true, Duration::ZERO);
-    standby.app.import(&state).expect("it was just exported");
+    standby.import(&state);
     assert_eq!(answered(&standby.broadcast(1, 1)), [2, 3, 4]);
 }
 
@@ -571,8 +599,27 @@ fn a_standby_holds_down_what_no_owner_had_probed_however_long_it_has_watched() {
 }
 
 #[test]
+fn identical_frames_reach_a_new_host_where_there_is_no_loop() {
+    let cable = link(2, 1, SELF, 3);
+    for (cables, expected) in [(vec![cable], 5), (vec![cable, link(2, 2, SELF, 4)], 1)] {
+        let mut bench = Bench {
+            topology: Topology::new(cables),
+            directory: Some(Directory::default()),
+            ..Bench::standby(true, HOLD_DOWN)
+        };
+        bench.tick();
+        bench.pass(Duration::from_secs(1));
+        bench.broadcast(1, 1);
+        assert_eq!(
+            (0..5).map(|_| packet_outs(&bench.send(3, host(3), host(1))).len()).sum::<usize>(),
+            expected
+        );
+    }
+}
+
+#[test]
 fn a_new_owner_holds_down_ports_that_came_up_too_late_to_be_probed() {
-    let state = Bench::settled().app.export();
+    let state = Bench::settled().export();
     for (state, long_enough) in [(None, HOLD_DOWN + FAILOVER), (Some(state), HOLD_DOWN)] {
         let take_over = |up_for: Duration| {
             let mut standby = Bench::standby(true, Duration::from_secs(60));
@@ -580,7 +627,7 @@ fn a_new_owner_holds_down_ports_that_came_up_too_late_to_be_probed() {
             standby.ports.update(&status, standby.now);
             standby.pass(up_for);
             if let Some(state) = &state {
-                standby.app.import(state).expect("it was just exported");
+                standby.import(state);
             }
             answered(&standby.broadcast(1, 1))
         };

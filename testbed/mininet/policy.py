@@ -7,6 +7,7 @@ Each scenario has a network of its own. Ends with one JSON object; exits 0 only 
 """
 
 import json
+import re
 import subprocess
 import time
 
@@ -253,7 +254,7 @@ def try_downgrade():
         for name in SWITCHES:
             subprocess.run(["ovs-vsctl", "set", "bridge", name, "protocols=OpenFlow10"], check=True)
         wait_until("reactive mode", lambda: [it["forwarding"] for it in net.cluster.switches().values()] == ["reactive"] * 3)
-        wait_until("the pipeline to go", lambda: all("cookie=0xba02" not in ofctl("dump-flows", name) for name in SWITCHES))
+        wait_until("the pipeline to go", lambda: not any(re.search("cookie=0xba02(?!.*dl_type=0x88(cc|b5))", ofctl("dump-flows", name)) for name in SWITCHES))
         assert all(it in ofctl("dump-flows", "s2") for it in ("sctp", "tp_dst=7 "))
         wait_until("every host", lambda: net.missing() == [])
         assert denied.stop()[1] == [0]

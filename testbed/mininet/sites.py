@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
 """Random sites on real Open vSwitch: delivery equals the reference model, and `baton why` agrees.
 
-    sudo python3 testbed/mininet/sites.py [--first SEED] [--sites 200] [--kernel]
+    sudo python3 testbed/mininet/sites.py [--first SEED] [--sites 200] [--kernel] [--moving]
 
 A seed chooses a topology, bonds, a segment, VLANs, rules, gateways, MTUs and services. In each round the file is edited and applied,
 hosts and switches move, a cable may be cut or fail silently, a switch may be dead for a while, and random frames are sent once.
+A router may stop answering. With `--moving`, every switch migrates three times a second all the while.
 A seed also draws what is no failure: a full or lossy link, paused switches, and lists that differ between switches.
 Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, waits): --sites 2
 # scenario(long, waits)
+# scenario(long, busy): --sites 100 --moving
 
 import argparse
 import http.client
@@ -21,6 +23,7 @@ import random
 import re
 import signal
 import subprocess
+import threading
 import time
 from collections import Counter
 from contextlib import ExitStack
@@ -55,7 +58,9 @@ STRAINS = "full links", "lossy links", "paused switches"
 # Longer than the detection of a silent failure takes.
 STRAIN_S = 3.5
 FILL_EVERY_S = 0.05
-RENEW_EVERY_S = 20
+RENEW_EVERY_S, ROUTERS_SPEAK_EVERY_S, MOVE_EVERY_S = 20, 0.5, 1 / 3
+# docs/network.md and docs/rules.md promise these times.
+HEALS_WITHIN_MS = {"cable": 3_000, "router": 6_000}
 ARRIVAL_LIMIT_S, QUIET_S = 10, 0.1
 # After this time, Open vSwitch in user space sends a fragment that it could not reassemble wherever its next tracked packet goes.
 REASSEMBLY_S = 15
@@ -66,6 +71,7 @@ def main():
     parser.add_argument("--first", type=int, default=1)
     parser.add_argument("--sites", type=int, default=200)
     parser.add_argument("--kernel", action="store_true", help="use the kernel's datapath")
+    parser.add_argument("--moving", action="store_true", help="move every switch three times a second")
     options = parser.parse_args()
     sandbox.enter()
     Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
@@ -74,7 +80,7 @@ def main():
         with running_cluster(3, LONG_LEASES) as cluster:
             trial = Trial(random.Random(seed), cluster, counts, "system" if options.kernel else "netdev")
             try:
-                trial.run()
+                trial.run(options.moving)
             except (AssertionError, Failure) as error:
                 site = json.dumps({"cables": trial.cables, "bonds": trial.bonds, **trial.file})
                 raise SystemExit(f"{error}\n{site}\nreplay: testbed/mininet/sites.py --first {seed} --sites 1") from error
@@ -82,9 +88,11 @@ def main():
         say(f"site {seed} agrees with the model")
     kinds = ("delivered", "denied", "flooded", "tagged", "fragmented", "ipv6")
     kinds += ("translated", "chained", "to a group", "errors", "above the MTU", "cuts", *SILENT_FAULTS, "from a bond", "from a segment", *REFUSALS) * (options.sites >= 50)
-    kinds += (*STRAINS, "replies past spines") * (options.sites >= 50)
+    kinds += (*STRAINS, "replies past spines", "dead routers") * (options.sites >= 50)
     assert options.sites == 1 or all(counts[kind] for kind in kinds), f"some kinds of frames were never tried: {counts}"
     print(json.dumps(dict(sorted(counts.items()))), flush=True)
+    late = [kind for kind, limit in HEALS_WITHIN_MS.items() if counts[f"longest healing of a {kind} in ms"] > limit]
+    assert not (options.moving and late), f"too late: {late}"
 
 
 class Trial:
@@ -99,7 +107,8 @@ class Trial:
         self.switches = [f"s{n}" for n in range(1, chance.randint(1, 5) + 1)]
         pairs = [(chance.choice(self.switches[:n]), switch) for n, switch in enumerate(self.switches) if n]
         pairs += [chance.sample(self.switches, 2) for _ in range(chance.choice((0, 0, 1, 3)) if pairs else 0)]
-        self.renewed_at = time.monotonic()
+        self.renewed_at, self.routers, self.moving = time.monotonic(), [], False
+        self.speaking, self.is_over, self.threads = threading.Lock(), threading.Event(), []
         self.has_spines = len(self.switches) == 4 and not self.is_plain and self.fate.random() < 0.7
         if self.has_spines:
             pairs = [("s1", "s2"), ("s1", "s3"), ("s2", "s4"), ("s3", "s4")]
@@ -120,8 +129,11 @@ class Trial:
     def draws(self, probability):
         return not self.is_plain and self.chance.random() < probability
 
-    def run(self):
+    def run(self, moving=False):
         self.build()
+        self.moving = moving
+        for switch in self.switches * moving:
+            self.repeat(MOVE_EVERY_S, self.move_on, dpid(switch), itertools.cycle((1, 2, 3)))
         for _ in range(ROUNDS):
             self.edit()
             self.move_a_switch()
@@ -130,10 +142,55 @@ class Trial:
             self.add_services()
             self.strain()
             self.fail_silently()
+            self.silence_a_router()
             self.try_frames()
             self.unmute()
+        self.stop_threads()
         wait_until("health", self.cluster.is_healthy)
         self.counts["sites"] += 1
+
+    def repeat(self, every_s, action, *arguments):
+        def loop():
+            due = time.monotonic()
+            while not self.is_over.wait(due - time.monotonic()):
+                due = time.monotonic() + every_s
+                action(*arguments)
+
+        self.threads.append(threading.Thread(target=loop, daemon=True))
+        self.threads[-1].start()
+
+    def stop_threads(self):
+        self.is_over.set()
+        while self.threads:
+            self.threads.pop().join()
+
+    def move_on(self, switch, nodes):
+        """A move may be refused, as when the switch is dead."""
+        api = http.client.HTTPConnection("127.0.0.1", self.cluster.ports[0]["admin"])
+        api.request("POST", "/v1/migrations", json.dumps({"dpid": switch, "candidates": [next(nodes)]}))
+        self.counts["moves of switches"] += json.load(api.getresponse()).get("state") == "done"
+        api.close()
+
+    def let_routers_speak(self):
+        """Baton probes a router every second, and these hosts answer no probe."""
+        with self.speaking:
+            for router in self.routers:
+                self.claim(router, GATEWAY_MAC, GATEWAY_MAC)
+
+    def silence_a_router(self):
+        if not self.routers or self.fate.random() < 0.8:
+            return
+        with self.speaking:
+            address, self.routers = self.routers[0].addresses[0], []
+        began = time.monotonic()
+        wait_until("the router's end", lambda: all(address not in it["addresses"] for it in self.get("hosts")["hosts"]))
+        self.note_healing("router", began)
+        self.announce()
+        self.counts["dead routers"] += 1
+
+    def note_healing(self, kind, began):
+        name = f"longest healing of a {kind} in ms"
+        self.counts[name] = max(self.counts[name], round(1_000 * (time.monotonic() - began)))
 
     def try_frames(self):
         drawn = (self.random_frame() for _ in itertools.count())
@@ -163,6 +220,7 @@ class Trial:
         vsctl(*commands)
         self.await_links()
         wait_until("every session", lambda: [len(it["connected"]) for it in self.get("switches")["switches"]] == [3] * len(self.switches))
+        self.repeat(ROUTERS_SPEAK_EVERY_S, self.let_routers_speak)
 
     def add_bridge(self, name, ports):
         ip([f"link add {name} up type bridge mcast_snooping 0", *(f"link set {it} master {name}" for it in ports)])
@@ -225,9 +283,11 @@ class Trial:
     def fail_silently(self):
         """Stops a cable or a switch while all ports stay up. A cable that the site can do without stays so for this round."""
         cables = [it for it in self.cables if it != self.cut]
-        if self.is_plain or not cables or SEGMENT in self.edges or self.fate.random() < 0.6:
+        if not cables or SEGMENT in self.edges or self.fate.random() < 0.6:
             return
-        kind, cable = self.fate.choice(SILENT_FAULTS), self.fate.choice([it for it in self.spares if it != self.cut] or cables)
+        # In reactive mode, a switch without controllers loses its links.
+        kind = self.fate.choice(SILENT_FAULTS[: 2 if self.is_plain else 3])
+        cable = self.fate.choice([it for it in self.spares if it != self.cut] or cables)
         end = self.fate.choice(cable)
         failed = [it for it in cables if it == cable or (kind == "dead switches" and end[0] in (it[0][0], it[1][0]))]
         self.muted = [end] if kind == "one-way links" else [end for it in failed for end in it]
@@ -238,7 +298,7 @@ class Trial:
             targets = vsctl("get-controller", end[0]).split()
             vsctl("set-controller", end[0], "tcp:127.0.0.1:1")
         wait_until("the silent links", lambda: {it["from_port"] for it in self.get("links")["down"] if it["silent"]} == {it[0][1] for it in failed})
-        self.counts["longest detection in ms"] = max(self.counts["longest detection in ms"], round(1_000 * (time.monotonic() - began)))
+        self.note_healing("cable" if cable in self.spares and kind != "dead switches" else "last path or a dead switch", began)
         if kind == "dead switches":
             vsctl("set-controller", end[0], *targets)
             wait_until("every session", lambda: all(len(it["connected"]) == 3 for it in self.get("switches")["switches"]))
@@ -290,6 +350,7 @@ class Trial:
         return str(path)
 
     def take_down(self):
+        self.stop_threads()
         self.wires.close()
         vsctl(*(word for switch in self.switches for word in ("--", "del-br", switch)))
         ip([f"link delete {name}" for name in self.interfaces])
@@ -305,6 +366,8 @@ class Trial:
     def edit(self):
         """Changes some VLANs and rules, moves a host, and applies the file."""
         chance, file = self.chance, self.file
+        with self.speaking:
+            self.routers = []
         self.settings[chance.choice(self.edges)] = chance.choice(SETTINGS)
         if free := [place for place in self.edges if place not in self.places]:
             self.places[chance.randrange(len(self.places) - (SEGMENT in self.places))] = chance.choice(free)
@@ -366,8 +429,9 @@ class Trial:
     def move_a_switch(self):
         """Moves a switch, which may be in the middle of its edit, and waits until every switch has the file."""
         switch = dpid(self.chance.choice(self.switches))
-        self.cluster.ask("migrate", switch, "--to", str(self.cluster.owners()[switch] % 3 + 1))
-        self.counts["moves of switches"] += 1
+        if not self.moving:
+            self.cluster.ask("migrate", switch, "--to", str(self.cluster.owners()[switch] % 3 + 1))
+            self.counts["moves of switches"] += 1
 
         def is_installed():
             ports = [port for it in self.cluster.ask("port", "list")["switches"] for port in it["objects"] if port["state"] != "no-port"]
@@ -392,6 +456,7 @@ class Trial:
             return not missing
 
         wait_until("every host", are_known)
+        self.routers = [it for it in self.site.hosts if any(route["via"] in it.addresses for route in self.file["routes"])]
         self.renew_addresses()
         # A host asks for its gateway before it sends, and so its bridge learns a port for that.
         for host, gateway in itertools.product(self.site.hosts, self.file["gateways"]):

@@ -73,6 +73,8 @@ pub struct Registry {
     pub cut_off: Mutex<BTreeSet<Dpid>>,
     /// Hosts that were behind a port that went down.
     pub unplugged: Unplugged,
+    /// What ended sessions knew of their switches, and when they ended.
+    pub knowledge: left::Left<(Vec<u8>, Duration)>,
     /// Host locations.
     pub hosts: Hosts,
     /// Switches that have dialled this node as their manager.

@@ -27,7 +27,7 @@ use openflow::{Answer, BundleFlags, Dpid, Message, MessageType, Xid};
 use seat::apps::errand::Proposal;
 use seat::{Disposition, Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
 use session_core::{TargetBuilder, TargetInputs};
-use state::{Op, Ownership};
+use state::{Level, Op, Ownership};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -161,7 +161,7 @@ impl Io for Driver<'_> {
                 is_restored: restored_at_ms > 0,
                 policy: Arc::clone(state.policy()),
                 entries: Arc::clone(state.entries()),
-                now: now.uptime,
+                is_upgraded: state.level() == Level::NEWEST,
             };
             let declared = (state.declared().get(&dpid).cloned(), state.withdrawn(dpid));
             (inputs, declared, restored_at_ms, state.switches().get(&dpid).map(|it| it.token))

@@ -47,7 +47,10 @@ impl Switch {
         };
         let app = Forwarding::new(RandomState::new().hash_one(info.dpid))
             .with_link_timeout(config.link_timeout);
-        let app = if config.answer_arp { app } else { app.without_answers() };
+        let mut app = if config.answer_arp { app } else { app.without_answers() };
+        let (known, at) = io.node.registry.knowledge.take(info.dpid);
+        let result = app.import_knowledge(&known, at);
+        debug_assert!(result.is_ok(), "this process has written it: {result:?}");
         let names = PortNames::of(&info.ports);
         baton_config::Named(info.dpid)
             .learn(names.name_of(openflow::PortNo::LOCAL).unwrap_or_default());
@@ -242,6 +245,8 @@ impl Switch {
 
     /// Ends the session: nothing is known of the switch any more.
     pub(crate) fn leave(&mut self, io: &mut SwitchIo) {
+        let known = self.dispatcher.seat.app().knowledge(io.uptime);
+        io.node.registry.knowledge.keep(self.dpid(), (known, io.uptime));
         let mut driver = Driver { io, state: &mut self.state };
         self.dispatcher.seat.leave_switch(&mut driver);
         driver.leave_apps(&self.dispatcher.seat);

@@ -2,12 +2,12 @@
 
 use super::{Declared, PortNames, cookie};
 use crate::entries::Entries;
-use crate::{Interface, Mode, Policy, Vlans};
+use crate::{Mode, Policy};
 use openflow::nicira::{RegLoad, Subfield};
 use openflow::{Action, Dpid, FlowMod, Instruction, NiciraAction, PortNo, TableId};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+
 use tables::layout::registers::STATE;
 
 /// The policy, what the switch can do, and what users' flows have taken there.
@@ -35,21 +35,8 @@ pub struct Setup {
     pub flows: UserFlows,
     /// What becomes of the declared flows that another cluster has left.
     pub leftovers: tables::Leftovers,
-    /// When the session last saw the VLANs of its ports change.
-    pub vlans_changed_at: Option<Duration>,
-    /// What hosts may have been told before the last changes. An owner that has failed may not have withdrawn it.
-    pub former: Vec<Arc<Former>>,
-}
-
-/// The gateways and the VLANs of a switch's ports, as they were until some time.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Former {
-    /// When they were replaced.
-    pub until: Duration,
-    /// The gateways, by VLAN.
-    pub gateways: BTreeMap<u16, Interface>,
-    /// VLANs by port.
-    pub vlans: Arc<Vlans>,
+    /// Whether every node runs this release.
+    pub is_upgraded: bool,
 }
 
 /// What the declared flows of a switch mean for Baton's own.
@@ -61,8 +48,7 @@ pub struct UserFlows {
     pub(crate) misses: BTreeSet<TableId>,
     /// The cookies of flows that forward a packet and also send it to the controller.
     pub(crate) mirrors: BTreeSet<u64>,
-    /// The ports whose frames a flow drops, whatever they are.
-    pub(crate) dropped: BTreeSet<PortNo>,
+
     /// Whether they include rules as release 0.2 declared them.
     pub(crate) has_rules: bool,
     /// Whether one of them says `continue`, or an application may.
@@ -97,6 +83,11 @@ impl Setup {
         !(self.has_pipeline && self.flows.continues) && continues(flow)
     }
 
+    /// Returns whether the switch returns echoes, and its owner asks for them. In reactive mode, an owner of release 0.6 deletes those flows.
+    pub(crate) fn has_echoes(&self) -> bool {
+        self.is_switched() || self.has_pipeline && self.is_upgraded
+    }
+
     /// Returns whether the switch forwards and floods by itself.
     pub fn is_switched(&self) -> bool {
         self.has_pipeline && self.policy.mode == Mode::Switched
@@ -106,7 +97,7 @@ impl Setup {
 impl UserFlows {
     /// Looks through the flows of a switch, which are sorted by name.
     pub fn of(flows: &[Declared<FlowMod>]) -> Self {
-        let mut all = Self { dropped: dropped_ports(flows), ..Self::default() };
+        let mut all = Self::default();
         for flow in flows.iter().map(|flow| &*flow.spec) {
             all.tables.extend(next_tables(flow).chain([flow.table_id]));
             let is_miss = flow.priority == 0 && flow.fields.fields().is_empty();
@@ -137,23 +128,6 @@ pub(super) fn continues(flow: &FlowMod) -> bool {
         NiciraAction::RegLoad(RegLoad { target: Subfield::of(STATE, CONTINUE_BIT, 1), value: 1 });
     actions_of(&flow.instructions)
         .any(|action| matches!(action, Action::Nicira(it) if **it == flag))
-}
-
-fn dropped_ports(flows: &[Declared<FlowMod>]) -> BTreeSet<PortNo> {
-    // The highest priority that drops all frames of a port, and that passes some; `None` stands for any port.
-    let [mut drops, mut passes] = [BTreeMap::new(), BTreeMap::new()];
-    for flow in flows.iter().map(|flow| &*flow.spec).filter(|flow| flow.table_id == TableId(0)) {
-        let acts =
-            actions_of(&flow.instructions).next().is_some() || next_tables(flow).next().is_some();
-        if acts || flow.fields.fields().len() == 1 {
-            let highest = if acts { &mut passes } else { &mut drops }
-                .entry(flow.fields.in_port())
-                .or_insert(0);
-            *highest = flow.priority.max(*highest);
-        }
-    }
-    drops.retain(|port, priority| passes.get(port).max(passes.get(&None)) < Some(priority));
-    drops.into_keys().flatten().collect()
 }
 
 fn next_tables(flow: &FlowMod) -> impl Iterator<Item = TableId> {

@@ -17,9 +17,10 @@
 use super::keyring::Signed;
 use crate::packet::ethernet::{EXPERIMENTAL, HEADER};
 use openflow::{Dpid, MacAddr, PortNo};
+use serde::{Deserialize, Serialize};
 
 /// The content of a broadcast probe.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub(crate) struct BroadcastProbe {
     /// Whether the sending port floods.
     pub(crate) ready: bool,
@@ -31,6 +32,10 @@ const MAGIC: &[u8; 6] = b"BEACON";
 /// The destination of a probe that a link is to return, and the destination that it returns with.
 pub(crate) const ECHO_REQUEST: MacAddr = MacAddr([0x03, 0xba, 0x70, 0, 0, 1]);
 pub(crate) const ECHO_REPLY: MacAddr = MacAddr([0x03, 0xba, 0x70, 0, 0, 2]);
+
+/// The value and the mask that every [`source_address`] matches.
+pub(crate) const SOURCES: [MacAddr; 2] =
+    [MacAddr([2, 0, 0, 0, 0, 0]), MacAddr([0xff, 0, 0, 0, 0, 0])];
 
 impl BroadcastProbe {
     pub(crate) fn encode(&self) -> Vec<u8> {

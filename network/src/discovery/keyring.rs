@@ -15,6 +15,7 @@
 //! Relaying is not detected: if one host passes a frame to another, which sends it within [`WINDOW`], a false link appears.
 
 use openflow::{Dpid, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -29,7 +30,7 @@ pub struct Keyring {
 }
 
 /// The number of the node that made a discovery frame.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct Signer(pub u64);
 
 /// Computes and verifies tags.
@@ -57,7 +58,7 @@ struct PeerKey {
 }
 
 /// The port, node and time at which a discovery frame was sent.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub(crate) struct Origin {
     pub(crate) dpid: Dpid,
     pub(crate) port: PortNo,
@@ -68,7 +69,7 @@ pub(crate) struct Origin {
 }
 
 /// An origin and its signature.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub(crate) struct Signed {
     pub(crate) origin: Origin,
     pub(crate) tag: Tag,
@@ -78,7 +79,7 @@ pub(crate) struct Signed {
 pub type Tag = [u8; 16];
 
 /// How far a discovery frame goes.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub(crate) enum Reach {
     /// To the other end of the cable: an LLDP frame.
     Cable,

@@ -29,7 +29,7 @@ pub(crate) enum Lldp {
     Malformed,
 }
 
-const NEAREST_BRIDGE: [u8; 6] = [0x01, 0x80, 0xc2, 0x00, 0x00, 0x0e];
+pub(crate) const NEAREST_BRIDGE: MacAddr = MacAddr([0x01, 0x80, 0xc2, 0x00, 0x00, 0x0e]);
 
 const END: u8 = 0;
 const CHASSIS_ID: u8 = 1;
@@ -45,7 +45,7 @@ const SIGNED: u8 = 2;
 pub(crate) fn encode(signed: &Signed, src: MacAddr, ttl_s: u16) -> Vec<u8> {
     let origin = signed.origin;
     let mut frame = Vec::with_capacity(2 * MIN_FRAME);
-    frame.extend_from_slice(&NEAREST_BRIDGE);
+    frame.extend_from_slice(&NEAREST_BRIDGE.0);
     frame.extend_from_slice(&src.0);
     frame.extend_from_slice(&LLDP.to_be_bytes());
     let chassis = format!("{:016x}", origin.dpid.0);

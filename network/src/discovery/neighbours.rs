@@ -3,12 +3,14 @@
 use super::keyring::Reach;
 use super::topology::{End, Topology};
 use crate::Link;
+use crate::time::Time;
 use openflow::{Dpid, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Links that one switch has discovered, at most [`MAX_NEIGHBOURS`].
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(crate) struct Neighbours {
     /// By the port that they end at, then by where they begin.
     heard: BTreeMap<Key, Neighbour>,
@@ -19,16 +21,18 @@ pub(crate) struct Neighbours {
 type Key = (PortNo, Dpid, PortNo);
 
 /// One link.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Deserialize, Hash, Serialize)]
 struct Neighbour {
     /// `Cable` once an LLDP frame has crossed it. Broadcast probes keep such a link alive as well: a filter may take LLDP frames out.
     reach: Reach,
-    last: Duration,
+    last: Time,
     /// Since when both ends may take part in flooding.
-    ready: Option<Duration>,
+    ready: Option<Time>,
     /// When it was last reported, while the cluster does not know it.
-    reported: Option<Duration>,
+    reported: Option<Time>,
     is_known: bool,
+    /// Whether a frame has crossed it. Otherwise only the log vouches for it.
+    is_heard: bool,
 }
 
 /// A link to report to the cluster.
@@ -51,16 +55,23 @@ impl Neighbours {
         &mut self,
         link: Link,
         reach: Reach,
-        ready: Option<Duration>,
-        now: Duration,
+        ready: Option<Time>,
+        now: Time,
     ) -> bool {
         let key = key_of(&link);
         if self.heard.len() >= MAX_NEIGHBOURS && !self.heard.contains_key(&key) {
             return false;
         }
-        let new = Neighbour { reach, last: now, ready: None, reported: None, is_known: false };
+        let new = Neighbour {
+            reach,
+            last: now,
+            ready: None,
+            reported: None,
+            is_known: false,
+            is_heard: true,
+        };
         let heard = self.heard.entry(key).or_insert(new);
-        heard.last = now;
+        (heard.last, heard.is_heard) = (now, true);
         heard.ready = heard.ready.or(ready);
         if reach < heard.reach {
             // The cluster knows it as a link of the other kind, if at all.
@@ -71,19 +82,26 @@ impl Neighbours {
     }
 
     /// Records which links to `dpid` the cluster knows; one that was not seen here gets a full lifetime.
-    pub(crate) fn follow(&mut self, topology: &Topology, dpid: Dpid, now: Duration) {
+    pub(crate) fn follow(&mut self, topology: &Topology, dpid: Dpid, now: Time) {
         for heard in self.heard.values_mut() {
             heard.is_known = false;
         }
         let links = topology.links_to(dpid).map(|link| (link, Reach::Cable));
         let paths = topology.paths_to(dpid).map(|path| (path, Reach::Segment));
         for (link, reach) in paths.chain(links) {
-            let new =
-                Neighbour { reach, last: now, ready: Some(now), reported: None, is_known: true };
+            let new = Neighbour {
+                reach,
+                last: now,
+                ready: Some(now),
+                reported: None,
+                is_known: true,
+                is_heard: false,
+            };
             let heard = self.heard.entry(key_of(&link)).or_insert(new);
             heard.reach = heard.reach.min(reach);
             heard.is_known |= heard.reach == reach;
         }
+        self.heard.retain(|_, heard| heard.is_known || heard.is_heard);
         self.has_unreported = self.heard.values().any(|heard| !heard.is_known);
     }
 
@@ -91,7 +109,7 @@ impl Neighbours {
     pub(crate) fn new_links(
         &mut self,
         to: Dpid,
-        now: Duration,
+        now: Time,
         is_ready: impl Fn(Link) -> bool,
     ) -> Vec<NewLink> {
         if !std::mem::take(&mut self.has_unreported) {
@@ -120,7 +138,7 @@ impl Neighbours {
     }
 
     /// Returns whether the cluster may be about to learn that `port` has a link, so that nothing must be flooded by it.
-    pub(crate) fn is_pending(&self, port: PortNo, now: Duration) -> bool {
+    pub(crate) fn is_pending(&self, port: PortNo, now: Time) -> bool {
         let is_pending = |heard: &Neighbour| match (heard.reach, heard.ready) {
             // The other end is still held down.
             (Reach::Segment, None) => false,
@@ -146,12 +164,11 @@ impl Neighbours {
     pub(crate) fn expire(
         &mut self,
         to: Dpid,
-        now: Duration,
+        now: Time,
         age: impl Fn(Link) -> Duration,
     ) -> Vec<Link> {
-        let expired = self
-            .heard
-            .extract_if(.., |key, heard| now.saturating_sub(heard.last) > age(link_of(to, *key)));
+        let expired =
+            self.heard.extract_if(.., |key, heard| now.since(heard.last) > age(link_of(to, *key)));
         let mut lost: Vec<Link> = expired.map(|(key, _)| link_of(to, key)).collect();
         let (mut lowest, mut known) = (None, None);
         for (&key, heard) in &mut self.heard {
@@ -165,7 +182,7 @@ impl Neighbours {
     }
 
     /// Keeps the links at `port` alive that begin at the chosen ports.
-    pub(crate) fn renew(&mut self, port: PortNo, is_chosen: impl Fn(End) -> bool, now: Duration) {
+    pub(crate) fn renew(&mut self, port: PortNo, is_chosen: impl Fn(End) -> bool, now: Time) {
         let ends = (port, Dpid(0), PortNo(0))..=(port, Dpid(u64::MAX), PortNo(u32::MAX));
         for (_, heard) in
             self.heard.range_mut(ends).filter(|((_, dpid, from), _)| is_chosen((*dpid, *from)))
@@ -217,7 +234,7 @@ mod tests {
     use super::*;
     use crate::tests::link;
 
-    const AT: fn(u64) -> Duration = Duration::from_secs;
+    const AT: fn(u64) -> Time = |seconds| Time::from_millis(1_000 * seconds);
     const TWO: Dpid = Dpid(2);
 
     fn cable(link: Link) -> NewLink {
@@ -238,10 +255,10 @@ mod tests {
             neighbours.learn(there, Reach::Segment, Some(AT(5)), AT(5)),
             "a broadcast probe is enough"
         );
-        assert_eq!(neighbours.expire(TWO, AT(9), |_| AT(9)), []);
-        assert_eq!(neighbours.expire(TWO, AT(10), |_| AT(9)), [here]);
+        assert_eq!(neighbours.expire(TWO, AT(9), |_| Duration::from_secs(9)), []);
+        assert_eq!(neighbours.expire(TWO, AT(10), |_| Duration::from_secs(9)), [here]);
         neighbours.forget_port(PortNo(2));
-        assert_eq!(neighbours.expire(TWO, AT(99), |_| AT(9)), []);
+        assert_eq!(neighbours.expire(TWO, AT(99), |_| Duration::from_secs(9)), []);
     }
 
     #[test]
@@ -274,9 +291,13 @@ mod tests {
         neighbours.follow(&Topology::with_segments([], [high, other]), TWO, AT(0));
         learn(&mut neighbours, &[low, high, other], AT(1));
         assert_eq!(neighbours.new_links(TWO, AT(1), |_| true), [path(low)]);
-        assert_eq!(neighbours.expire(TWO, AT(1), |_| AT(9)), [], "not before the other is known");
+        assert_eq!(
+            neighbours.expire(TWO, AT(1), |_| Duration::from_secs(9)),
+            [],
+            "not before the other is known"
+        );
         neighbours.follow(&Topology::with_segments([], [low, high, other]), TWO, AT(1));
-        assert_eq!(neighbours.expire(TWO, AT(1), |_| AT(9)), [high]);
+        assert_eq!(neighbours.expire(TWO, AT(1), |_| Duration::from_secs(9)), [high]);
     }
 
     #[test]

@@ -4,33 +4,33 @@
 //! answer is given up. Two hosts that both keep answering for one address are reported.
 //!
 //! The gateway routes by these addresses, and has no cache that would expire. So those in its networks are also *watched*: they are probed
-//! every few seconds, and the whole VLAN is asked for one that misses its probe.
+//! every few seconds, routers every second, and the whole VLAN is asked for one that misses its probe.
 
 use super::Forwarding;
+use super::reported::report;
 use crate::packet::resolution::Request;
+use crate::time::Time;
 use crate::{AppEvent, Context, Directory, Duplicate, GATEWAY_MAC, Out, Station};
 use openflow::{Action, Message, PacketOut, PortNo};
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
 /// The addresses of the hosts at one switch.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct AddressChecks {
     checks: BTreeMap<(Station, IpAddr), Check>,
-    /// The revision of the directory that they agree with.
-    revision: Option<u64>,
-    reported: Vec<Duplicate>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Deserialize, Hash, Serialize)]
 struct Check {
-    due: Duration,
+    due: Time,
     unanswered: u8,
     /// How often in a row the host has answered although another had claimed the address, and the last time.
-    contested: Option<(u8, Duration, Duplicate)>,
+    contested: Option<(u8, Time, Duplicate)>,
     /// When it was last watched, and whether the answer is still missing.
-    watched_at: Duration,
+    watched_at: Time,
     is_awaited: bool,
 }
 
@@ -56,6 +56,7 @@ impl AddressChecks {
         station: Station,
         port: PortNo,
         address: IpAddr,
+        now: Time,
     ) {
         let Some(check) = self.checks.get_mut(&(station, address)) else { return };
         let user = cx.directory.and_then(|directory| directory.user_of(station.vlan, address));
@@ -66,19 +67,14 @@ impl AddressChecks {
                 there: (rival.station, rival.dpid, rival.port),
             };
             let times = check.contested.map_or(0, |(times, ..)| times).saturating_add(1);
-            check.contested = Some((times, cx.now, duplicate));
+            check.contested = Some((times, now, duplicate));
         }
-        (check.due, check.unanswered, check.is_awaited) = (cx.now + CHECK_EVERY, 0, false);
+        (check.due, check.unanswered, check.is_awaited) = (now + CHECK_EVERY, 0, false);
     }
 
     /// Adopts the addresses that the directory has for these hosts, and hastens the checks of those that are in doubt.
-    fn follow(
-        &mut self,
-        directory: &Directory,
-        hosts: impl Iterator<Item = Station>,
-        now: Duration,
-    ) {
-        let is_first = self.revision.replace(directory.revision()).is_none();
+    fn follow(&mut self, directory: &Directory, hosts: impl Iterator<Item = Station>, now: Time) {
+        let is_first = self.checks.is_empty();
         let mut before = std::mem::take(&mut self.checks);
         for host in hosts.filter_map(|station| directory.find(station)) {
             let station = host.station;
@@ -113,18 +109,18 @@ impl Forwarding {
     /// Sends the probes that are due, and reports what they have shown. It is called once a second.
     pub(super) fn check_addresses(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let Some(directory) = cx.directory else { return };
-        let mut all = std::mem::take(&mut self.addresses);
-        if all.revision != Some(directory.revision()) {
+        let mut all = std::mem::take(&mut self.known.addresses);
+        if self.checked_hosts.replace(directory.revision()) != Some(directory.revision()) {
             let hosts = self.hosts.iter().filter(|(_, host)| self.is_edge(host.port));
-            all.follow(directory, hosts.map(|(station, _)| station), self.now);
+            all.follow(directory, hosts.map(|(station, _)| station), self.time);
         }
         if self.pipeline.is_switched() && !cx.setup.policy.routing.gateways.is_empty() {
             self.watch_addresses(cx, &mut all, out);
         }
-        let due = all.checks.iter_mut().filter(|(_, check)| check.due <= self.now);
+        let due = all.checks.iter_mut().filter(|(_, check)| check.due <= self.time);
         for (&(station, address), check) in due.take(MAX_PROBES) {
             if check.unanswered == PROBES {
-                (check.due, check.unanswered) = (self.now + CHECK_EVERY, 0);
+                (check.due, check.unanswered) = (self.time + CHECK_EVERY, 0);
                 out.tell(AppEvent::AddressGone(station, address));
                 continue;
             }
@@ -133,23 +129,20 @@ impl Forwarding {
         }
         let mut duplicates = Vec::new();
         for check in all.checks.values_mut() {
-            check.contested.take_if(|(_, last, _)| self.now >= *last + RESOLVED_AFTER);
+            check.contested.take_if(|(_, last, _)| self.time >= *last + RESOLVED_AFTER);
             duplicates.extend(
                 check.contested.filter(|(times, ..)| *times >= CONTESTS).map(|(.., it)| it),
             );
         }
-        if duplicates != all.reported {
-            all.reported.clone_from(&duplicates);
-            out.tell(AppEvent::Duplicates(duplicates));
-        }
-        self.addresses = all;
+        report(&mut self.reported.duplicates, duplicates, AppEvent::Duplicates, out);
+        self.known.addresses = all;
     }
 
     fn watch_addresses(&self, cx: &Context<'_>, all: &mut AddressChecks, out: &mut dyn Out) {
         let (routing, mut probes, mut searches) =
             (&cx.setup.policy.routing, 0..2 * WATCHES_PER_SECOND, 0..MAX_SEARCHES);
         let (routers, every) = (
-            routing.redundant_routers(),
+            BTreeSet::from_iter(routing.networks().filter_map(|(_, vlan, hop)| Some((vlan, hop?)))),
             WATCH_EVERY.max(Duration::from_secs((all.checks.len() / WATCHES_PER_SECOND) as u64)),
         );
         for (&(station, address), check) in &mut all.checks {
@@ -157,9 +150,9 @@ impl Forwarding {
             let gateway =
                 routing.in_vlan(station.vlan).iter().find(|it| it.address.contains(&address));
             if std::mem::take(&mut check.is_awaited) {
-                // Another router takes its share once it is given up.
+                // Once it is given up, another router takes its share, and the alarm names it.
                 if is_router {
-                    check.due = self.now;
+                    check.due = self.time;
                 }
                 if let Some(gateway) = gateway
                     && searches.next().is_some()
@@ -173,10 +166,10 @@ impl Forwarding {
                 }
             } else if is_router
                 || gateway.is_some()
-                    && self.now >= check.watched_at + every
+                    && self.time >= check.watched_at + every
                     && probes.next().is_some()
             {
-                (check.watched_at, check.is_awaited) = (self.now, true);
+                (check.watched_at, check.is_awaited) = (self.time, true);
                 self.probe_address(cx, station, address, out);
             }
         }

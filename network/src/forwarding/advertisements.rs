@@ -7,59 +7,74 @@ use crate::packet::ip::group_address;
 use crate::packet::membership::ALL_HOSTS;
 use crate::packet::resolution::router_advertisement;
 use crate::policy::gateways::GATEWAY_LINK_LOCAL;
+use crate::time::Time;
 use crate::{Context, GATEWAY_MAC, Interface, Out};
 use ipnet::IpNet;
 use openflow::{Action, Message, PacketOut, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The advertisements of one switch.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct Advertisements {
     /// The gateways, the ports and the digest of their VLANs at the last round, and when that is repeated.
     inputs: (BTreeMap<u16, Interface>, Vec<PortNo>, u64),
-    repeat_at: Duration,
+    repeat_at: Time,
     /// What each port has told with each tag.
     told: BTreeMap<(PortNo, Option<u16>), Arc<Interface>>,
     /// The withdrawals of the last round, and how often they are still sent.
-    withdrawals: (Vec<Message>, u8),
+    withdrawals: (Vec<(PortNo, Vec<u8>)>, u8),
 }
 
 const ADVERTISE_EVERY: Duration = Duration::from_secs(200);
 /// `MAX_FINAL_RTR_ADVERTISEMENTS` (RFC 4861 §10).
 const WITHDRAWALS: u8 = 3;
-/// For how long a new owner repeats the withdrawals of a change. Later, another router may have the network.
-const RECALL_FOR: Duration = Duration::from_secs(60);
 
 impl Advertisements {
     /// Sends what is due by the `ports` with hosts. It is called once a second.
-    pub(super) fn send(&mut self, cx: &Context<'_>, ports: Vec<PortNo>, out: &mut dyn Out) {
-        if self.repeat_at.is_zero() {
-            self.recall(cx);
-        }
+    pub(super) fn send(
+        &mut self,
+        cx: &Context<'_>,
+        ports: Vec<PortNo>,
+        now: Time,
+        out: &mut dyn Out,
+    ) {
         let mut wanted = cx.setup.policy.interfaces.vlans.clone();
         wanted.retain(|_, it| !it.advertised.is_empty());
         let inputs = (wanted, ports, cx.vlans.digest());
-        if inputs != self.inputs || cx.now >= self.repeat_at {
+        if inputs != self.inputs || now >= self.repeat_at {
             inputs.0.keys().for_each(|vlan| advertise_by(cx, *vlan, &inputs.1, out));
-            (self.inputs, self.repeat_at) = (inputs, cx.now + ADVERTISE_EVERY);
+            (self.inputs, self.repeat_at) = (inputs, now + ADVERTISE_EVERY);
             self.withdrawals = (self.compare(cx), WITHDRAWALS);
         }
         if let (all, left @ 1..) = &mut self.withdrawals {
-            all.iter().for_each(|withdrawal| out.send(withdrawal));
+            for (port, frame) in all {
+                out.send(&Message::PacketOut(PacketOut::new(
+                    [Action::output(*port)],
+                    frame.clone().into(),
+                )));
+            }
             *left -= 1;
         }
     }
 
     /// Answers a host that has asked. The answer may be newer than the last round, and gone before the next.
-    pub(super) fn answer(&mut self, cx: &Context<'_>, vlan: u16, port: PortNo, out: &mut dyn Out) {
+    pub(super) fn answer(
+        &mut self,
+        cx: &Context<'_>,
+        vlan: u16,
+        port: PortNo,
+        now: Time,
+        out: &mut dyn Out,
+    ) {
         advertise_by(cx, vlan, &[port], out);
         if let Some(interface) = cx.setup.policy.interfaces.vlans.get(&vlan)
             && let Some(tag) = cx.wired_vlans().leave(port, vlan)
             && self.record((port, tag), interface)
         {
-            self.repeat_at = self.repeat_at.min(cx.now);
+            self.repeat_at = self.repeat_at.min(now);
         }
     }
 
@@ -72,24 +87,8 @@ impl Advertisements {
         (told.advertised.len(), told.mtu) != before
     }
 
-    /// Records what an earlier owner may have told.
-    fn recall(&mut self, cx: &Context<'_>) {
-        for former in cx.setup.former.iter().filter(|it| cx.now < it.until + RECALL_FOR) {
-            for (vlan, interface) in
-                former.gateways.iter().filter(|(_, it)| !it.advertised.is_empty())
-            {
-                let ports = cx.ports.iter().map(|entry| entry.port.port_no);
-                for place in ports.filter_map(|port| {
-                    Some((port, former.vlans.wired(cx.topology, cx.dpid).leave(port, *vlan)?))
-                }) {
-                    self.record(place, interface);
-                }
-            }
-        }
-    }
-
     /// Records what the ports tell now; returns the withdrawals of the rest. A port that is down gets its own when it is back.
-    fn compare(&mut self, cx: &Context<'_>) -> Vec<Message> {
+    fn compare(&mut self, cx: &Context<'_>) -> Vec<(PortNo, Vec<u8>)> {
         let (wanted, ports, _) = &self.inputs;
         self.told.retain(|(port, _), _| cx.ports.get(*port).is_some());
         let before = Vec::from_iter(
@@ -106,10 +105,8 @@ impl Advertisements {
                 .map(|it| BTreeSet::from_iter(it.advertised.iter().map(IpNet::trunc)));
             let (gone, mtu) =
                 (&old - &new, (before.mtu.is_some() && now.mtu.is_none()).then_some(USUAL_MTU));
-            (!gone.is_empty() || mtu.is_some()).then(|| {
-                let frame = frame(tag, !new.is_empty(), mtu, (&gone, true));
-                Message::PacketOut(PacketOut::new([Action::output(port)], frame.into()))
-            })
+            (!gone.is_empty() || mtu.is_some())
+                .then(|| (port, frame(tag, !new.is_empty(), mtu, (&gone, true))))
         };
         before.into_iter().filter_map(withdrawal).collect()
     }

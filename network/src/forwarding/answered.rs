@@ -4,37 +4,41 @@
 //! request is therefore passed on once in [`ONCE_IN`], and flooded otherwise.
 
 use crate::Station;
+use crate::time::Time;
 use foldhash::fast::FixedState;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::hash::BuildHasher;
 use std::net::IpAddr;
 use std::time::Duration;
 
 /// Recent requests; on a collision the newer one replaces the older.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct Answered {
-    hash: FixedState,
-    /// Indexed by digest; empty until the first reply.
-    slots: Vec<Option<(u64, Duration)>>,
+    seed: u64,
+    /// By the low bits of their digests.
+    slots: BTreeMap<u64, (u64, Time)>,
 }
 
 /// Hosts detect an unreachable neighbour in about 30 s (RFC 4861 §7.3.3), and multicast the request again.
 const ONCE_IN: Duration = Duration::from_secs(120);
-const SLOTS: usize = 1_024;
+const SLOTS: u64 = 1_024;
 
 impl Answered {
     /// Returns an empty table; `seed` must be secret from hosts.
     pub(super) fn new(seed: u64) -> Self {
-        Self { hash: FixedState::with_seed(seed), slots: Vec::new() }
+        Self { seed, slots: BTreeMap::new() }
     }
 
     /// Records a request, and returns whether it is not a recent repeat.
-    pub(super) fn is_first(&mut self, requester: Station, target: IpAddr, now: Duration) -> bool {
-        let digest = self.hash.hash_one((requester, target));
-        self.slots.resize(SLOTS, None);
-        let slot = &mut self.slots[digest as usize % SLOTS];
-        let is_again = slot.is_some_and(|(last, at)| last == digest && now < at + ONCE_IN);
-        *slot = Some((digest, now));
-        !is_again
+    pub(super) fn is_first(&mut self, requester: Station, target: IpAddr, now: Time) -> bool {
+        let digest = FixedState::with_seed(self.seed).hash_one((requester, target));
+        let before = self.slots.insert(digest % SLOTS, (digest, now));
+        before.is_none_or(|(last, at)| last != digest || now >= at + ONCE_IN)
+    }
+
+    pub(super) fn expire(&mut self, now: Time) {
+        self.slots.retain(|_, (_, at)| now < *at + ONCE_IN);
     }
 }
 
@@ -47,8 +51,12 @@ mod tests {
     fn a_repeated_request_is_not_answered() {
         let mut answered = Answered::new(1);
         let requester = |number| Station { vlan: 0, address: MacAddr([number; 6]) };
-        let mut ask = |number, last, at| {
-            answered.is_first(requester(number), [10, 0, 0, last].into(), Duration::from_secs(at))
+        let mut ask = |number, last, at: u64| {
+            answered.is_first(
+                requester(number),
+                [10, 0, 0, last].into(),
+                Time::from_millis(1_000 * at),
+            )
         };
         assert!(ask(2, 1, 0) && ask(2, 2, 0) && ask(4, 1, 0));
         assert!(!ask(2, 1, 100) && !ask(2, 1, 219), "it goes on asking");

@@ -4,16 +4,18 @@ use super::Forwarding;
 use crate::entries::Entry;
 use crate::packet::ethernet::Header;
 use crate::packet::frames::probe;
+use crate::time::Time;
 use crate::{Context, GATEWAY_MAC, Out};
 use openflow::{Message, PacketOut, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct Calls {
     /// Probes of the present round that have been sent.
     sought: usize,
-    teach_at: Duration,
+    teach_at: Time,
 }
 
 /// Probes a second.
@@ -53,14 +55,17 @@ impl Forwarding {
         if sought.peek().is_none() {
             return;
         }
-        let (all, ports, first) =
-            (Self::known_vlans(cx), self.host_ports(cx), std::mem::take(&mut self.calls.sought));
+        let (all, ports, first) = (
+            Self::known_vlans(cx),
+            self.host_ports(cx),
+            std::mem::take(&mut self.known.calls.sought),
+        );
         let probes = sought.flat_map(|(ip, vlan)| {
             vlan.map_or_else(|| all.clone(), |it| [it].into()).into_iter().map(move |it| (ip, it))
         });
         for (number, (address, vlan)) in probes.enumerate().skip(first) {
             if number == first + MAX_SOUGHT {
-                self.calls.sought = number;
+                self.known.calls.sought = number;
                 return;
             }
             send(cx, vlan, &ports, probe(address, GATEWAY_MAC, None), out);
@@ -69,7 +74,9 @@ impl Forwarding {
 
     /// Asks the ports that await a moving host for it: it may send nothing by itself.
     pub(super) fn greet_movers(&self, cx: &Context<'_>, out: &mut dyn Out) {
-        for (_, it) in cx.setup.entries.moves().take_while(|_| !self.logical.awaiting.is_empty()) {
+        for (_, it) in
+            cx.setup.entries.moves().take_while(|_| !self.known.logical.awaiting.is_empty())
+        {
             let is_due = |&(dpid, port): &(_, PortNo)| {
                 dpid == cx.dpid && cx.ports.up_since(port).is_some() && it.at != (dpid, port)
             };
@@ -83,7 +90,7 @@ impl Forwarding {
     /// Keeps the gateway's address in the bridges of segments. Else they flood its frames, and each switch there routes a copy.
     pub(super) fn teach_bridges(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let gateways = &cx.setup.policy.routing.gateways;
-        if gateways.is_empty() || self.now < self.calls.teach_at {
+        if gateways.is_empty() || self.time < self.known.calls.teach_at {
             return;
         }
         let mut ports = self.host_ports(cx);
@@ -96,7 +103,7 @@ impl Forwarding {
                 Header { dst: GATEWAY_MAC, src: GATEWAY_MAC, tag: None, vlan, ethertype: LOOPBACK };
             send(cx, vlan, &ports, header.frame(&[0; 46]), out);
         }
-        self.calls.teach_at = self.now + TEACH_EVERY;
+        self.known.calls.teach_at = self.time + TEACH_EVERY;
     }
 }
 

@@ -17,11 +17,8 @@ impl Forwarding {
     pub(super) fn follow_topology(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let view = View::of(cx, self.view.ways.is_some());
         let before = std::mem::replace(&mut self.view, view);
-        self.probes.follow_topology(cx, false, out);
-        self.follow_screening(cx, out);
-        self.follow_logical_ports(cx, out);
-        self.guard.reset();
-        self.pipeline.follow_tree(cx, &before, &self.view);
+        self.known.probes.follow_topology(cx, false, self.time, out);
+        self.follow_links(cx, out);
         let routes = cx.topology.routes(cx.dpid);
         if self.view.has_paths && before.has_paths {
             for port in self.paths.follow(routes, self.now) {
@@ -39,25 +36,35 @@ impl Forwarding {
                 self.forget_port(port, out);
             }
             self.paths.mark_unsteady(self.now);
+            self.adopt_hosts(cx);
             return self.share_hosts(cx, out);
         }
         let stale = self.view.stale_since(&before);
         if self.view.has_loss_since(&before) {
-            self.flush = Some((self.now, 0));
+            self.known.flows.flush = Some((self.time, 0));
         }
         for port in stale {
             self.forget_port(port, out);
         }
     }
 
+    /// Brings the knowledge up to date with other links than it has seen so far.
+    pub(super) fn follow_links(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.follow_screening(cx, out);
+        self.follow_logical_ports(cx, out);
+        self.known.guard.reset();
+        self.known.spares.follow_tree(cx, &self.view, self.time);
+        self.known.flows.paths_changed_at = self.time;
+    }
+
     /// Flushes addresses learnt on links since the last link loss: frames in flight follow the old tree.
     pub(super) fn flush_again(&mut self, out: &mut dyn Out) {
-        let Some((since, times)) = self.flush else { return };
-        if self.now < since + FLUSH_AGAIN[times] {
+        let Some((since, times)) = self.known.flows.flush else { return };
+        if self.time < since + FLUSH_AGAIN[times] {
             return;
         }
-        self.flush = (times + 1 < FLUSH_AGAIN.len()).then_some((since, times + 1));
-        for port in &self.hosts.ports_since(since) & &self.view.links {
+        self.known.flows.flush = (times + 1 < FLUSH_AGAIN.len()).then_some((since, times + 1));
+        for port in &self.hosts.ports_since(self.clock.local(since)) & &self.view.links {
             self.forget_port(port, out);
         }
     }
@@ -66,7 +73,7 @@ impl Forwarding {
     pub(super) fn forget_port(&mut self, port: PortNo, out: &mut dyn Out) -> Vec<Station> {
         let stations = self.hosts.forget_port(port);
         let is_between = self.view.has_paths && self.view.is_cable(port);
-        if !stations.is_empty() || is_between || self.now < self.stale_flows_until {
+        if !stations.is_empty() || is_between || self.time < self.known.flows.stale_until {
             delete_flows(Match::any(), port, out);
             delete_flows_from(port, out);
         }

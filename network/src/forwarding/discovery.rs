@@ -1,6 +1,7 @@
 //! Counts discovery frames, and reports links and loops to the cluster.
 
 use super::probes::Found;
+use super::reported::report;
 use super::{Forwarding, LoopGuard, View};
 use crate::{AppEvent, Context, DropReason, Loop, LoopCause, Out, PortEntry};
 
@@ -29,11 +30,10 @@ impl Forwarding {
     }
 
     pub(super) fn announce(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let Some(term) = &mut self.term else { return };
-        term.follow_ports(cx);
-        if !term.is_waiting() {
-            let is_settled = |since| term.has_settled(since, self.now);
-            self.probes.announce(cx, &self.logical.idle, is_settled, out);
+        self.follow_hold_down(cx);
+        if self.term.is_some_and(|term| !term.is_waiting()) {
+            let is_settled = self.settled_ports();
+            self.known.probes.announce(cx, &self.known.logical.idle, is_settled, self.time, out);
         }
     }
 
@@ -41,38 +41,35 @@ impl Forwarding {
         if self.term.is_some_and(|term| term.is_waiting()) {
             return;
         }
+        let is_settled = self.settled_ports();
         let is_new = |entry: &PortEntry| {
-            let is_settled =
-                |since| self.term.is_some_and(|term| term.has_settled(since, self.now));
-            let is_probed = entry.up_since.is_some_and(is_settled)
-                && !self.pipeline.is_unprobed(entry.port.port_no);
+            let is_probed = entry.up_since.is_some_and(&is_settled)
+                && !self.known.waits.is_unprobed(entry.port.port_no);
             self.pipeline.is_switched() && !is_probed
         };
-        self.probes.ask_for_echoes(cx, is_new, out);
-        self.probes.liveness.ask(cx, out);
+        self.known.probes.ask_for_echoes(cx, is_new, self.time, out);
+        self.known.probes.liveness.ask(cx, self.time, out);
     }
 
     pub(super) fn judge_cables(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         // Only its flows show whether a switch without an earlier owner has restarted.
-        let is_new = self.term.is_some_and(|term| term.probed.is_none());
-        let is_certain = !is_new || !cx.setup.has_pipeline || self.pipeline.has_adopted();
-        if is_certain {
-            self.probes.liveness.judge(cx, is_new, out);
+        let is_new = self.known.hold_down.probed.is_none();
+        if !is_new || !cx.setup.has_pipeline || self.known.hold_down.has_adopted {
+            self.known.probes.liveness.judge(cx, is_new, self.time, out);
+            let ports = self.known.probes.liveness.false_faults();
+            report(&mut self.reported.false_faults, ports, AppEvent::FalseFaults, out);
         }
     }
 
     pub(super) fn report_links(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let is_settled = |since| self.term.is_some_and(|term| term.has_settled(since, self.now));
-        self.probes.report_links(cx, is_settled, out);
+        let is_settled = self.settled_ports();
+        self.known.probes.report_links(cx, is_settled, self.time, out);
     }
 
     /// Reports the ports that are blocked for a loop, if they have changed.
     pub(super) fn report_loops(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let loops = blocked_ports(cx, &self.view, &self.guard);
-        if loops != self.loops {
-            self.loops.clone_from(&loops);
-            out.tell(AppEvent::Loops(loops));
-        }
+        let loops = blocked_ports(cx, &self.view, &self.known.guard);
+        report(&mut self.reported.loops, loops, AppEvent::Loops, out);
     }
 }
 

@@ -11,15 +11,17 @@ use crate::packet::resolution::{ArpMessage, ROUTER_SOLICITATION, Request, defenc
 use crate::pipeline::registers::{Flag, set_flag};
 use crate::pipeline::{Stage, resubmit, routes};
 use crate::policy::gateways::GATEWAY_LINK_LOCAL;
+use crate::time::Time;
 use crate::{Context, GATEWAY_MAC, Gateway, Out, Station, TokenBucket};
 use bytes::Bytes;
 use openflow::{Action, MacAddr, Message, PacketOut, PortNo, TableId};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
 /// The packets of one switch that wait for a neighbour's Ethernet address.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Hash, Serialize)]
 pub(super) struct Unresolved {
     /// By the neighbour's VLAN and address.
     waiting: BTreeMap<(u16, IpAddr), Waiting>,
@@ -28,13 +30,13 @@ pub(super) struct Unresolved {
     errors: TokenBucket,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Hash, Serialize)]
 struct Waiting {
     sender: Station,
     request: Request,
     requests: u8,
-    next_at: Duration,
-    frames: Vec<(Header, Bytes)>,
+    next_at: Time,
+    frames: Vec<(Header, Vec<u8>)>,
 }
 
 /// Requests for a neighbour, a second apart (RFC 4861 §10).
@@ -58,6 +60,14 @@ impl Default for Unresolved {
 impl Unresolved {
     pub(super) fn is_empty(&self) -> bool {
         self.waiting.is_empty()
+    }
+
+    pub(super) fn waiting_bytes(&self) -> usize {
+        self.waiting.values().flat_map(|it| &it.frames).map(|(_, frame)| frame.len()).sum()
+    }
+
+    pub(super) fn drop_packets(&mut self) {
+        (self.waiting, self.shares) = Default::default();
     }
 
     /// Makes room for one more neighbour of a sender, at the cost of the sender that has most; returns whether there is some.
@@ -145,9 +155,9 @@ impl Forwarding {
             .get(&header.vlan)
             .is_some_and(|it| !it.advertised.is_empty())
             && Datagram::of(header, frame).is_some_and(is_it)
-            && self.unresolved.errors.spend(self.now)
+            && self.known.unresolved.errors.spend(self.time.elapsed())
         {
-            self.advertisements.answer(cx, header.vlan, port, out);
+            self.known.advertisements.answer(cx, header.vlan, port, self.time, out);
         }
     }
 
@@ -215,20 +225,17 @@ impl Forwarding {
             return self.report(cx, Undelivered::TooBig(mtu), header, frame, out);
         }
         let (sender, request) = (header.from(), Request::new(gateway.address.addr(), hop));
-        let mut waiting = match self.unresolved.take(key) {
+        let mut waiting = match self.known.unresolved.take(key) {
             Some(waiting) => waiting,
-            None if is_known || self.unresolved.make_room(sender) => {
-                Waiting { sender, request, requests: 0, next_at: self.now, frames: Vec::new() }
+            None if is_known || self.known.unresolved.make_room(sender) => {
+                Waiting { sender, request, requests: 0, next_at: self.time, frames: Vec::new() }
             }
             None => return,
         };
         // The frame must not keep the whole buffer that it was read into.
         if waiting.frames.len() < MAX_HELD {
             waiting.frames.extend(
-                parts
-                    .unwrap_or_else(|| vec![frame.to_vec()])
-                    .into_iter()
-                    .map(|it| (*header, it.into())),
+                parts.unwrap_or_else(|| vec![frame.to_vec()]).into_iter().map(|it| (*header, it)),
             );
         }
         self.resolve_one(cx, key, waiting, out);
@@ -239,12 +246,13 @@ impl Forwarding {
         let is_known =
             |&(vlan, hop): &_| cx.directory.is_some_and(|it| it.user_of(vlan, hop).is_some());
         let due = self
+            .known
             .unresolved
             .waiting
             .iter()
-            .filter(|(key, it)| self.now >= it.next_at || is_known(key));
+            .filter(|(key, it)| self.time >= it.next_at || is_known(key));
         for key in Vec::from_iter(due.map(|(key, _)| *key)) {
-            if let Some(waiting) = self.unresolved.take(key) {
+            if let Some(waiting) = self.known.unresolved.take(key) {
                 self.resolve_one(cx, key, waiting, out);
             }
         }
@@ -271,12 +279,14 @@ impl Forwarding {
                 });
             }
             for (header, frame) in waiting.frames {
-                self.route_to(cx, next.station, frame.clone(), out);
+                if !self.is_too_long(cx, &header, &frame) {
+                    self.route_to(cx, next.station, frame.clone().into(), out);
+                }
                 self.check_length(cx, &header, &frame, out);
             }
             return;
         }
-        if self.now >= waiting.next_at {
+        if self.time >= waiting.next_at {
             if waiting.requests == REQUESTS {
                 waiting
                     .frames
@@ -284,10 +294,10 @@ impl Forwarding {
                     .for_each(|(it, frame)| self.report(cx, Undelivered::NoHost, it, frame, out));
                 return;
             }
-            (waiting.requests, waiting.next_at) = (waiting.requests + 1, self.now + RETRY_AFTER);
+            (waiting.requests, waiting.next_at) = (waiting.requests + 1, self.time + RETRY_AFTER);
             self.ask_vlan(cx, vlan, waiting.request, out);
         }
-        self.unresolved.put((vlan, hop), waiting);
+        self.known.unresolved.put((vlan, hop), waiting);
     }
 
     /// Routes a packet that has passed the rules to a neighbour.
@@ -331,7 +341,9 @@ impl Forwarding {
             _ => ours.max_by_key(|it| it.contains(&packet.source)).map(|it| it.addr()),
         };
         let error = from.and_then(|from| icmp::error(why, from, &packet, header.payload(frame)));
-        if let Some(error) = error.filter(|_| self.unresolved.errors.spend(self.now)) {
+        if let Some(error) =
+            error.filter(|_| self.known.unresolved.errors.spend(self.time.elapsed()))
+        {
             // A connection that the rules allow stalls without this error.
             self.inject(cx, frame_back(header, error), !matches!(why, Undelivered::TooBig(_)), out);
         }

@@ -3,6 +3,7 @@
 use super::Forwarding;
 use super::flows::{delete_flows_of, delete_flows_to};
 use super::paths::CONVERGENCE;
+use super::reported::report;
 use crate::hosts::table::{Host, Learnt};
 use crate::packet::ethernet::Header;
 use crate::packet::resolution::ArpMessage;
@@ -17,7 +18,7 @@ impl Forwarding {
             // Foreign bridges may be there, with hosts.
             self.view.has_paths && !self.view.is_cable(port) && !self.view.closed.contains(&port)
         } else {
-            !self.probes.has_neighbour(port)
+            !self.known.probes.has_neighbour(port)
         }
     }
 
@@ -39,9 +40,14 @@ impl Forwarding {
         match learnt {
             Learnt::Known | Learnt::Renewed => {}
             Learnt::Refused => self.stats.refused += 1,
-            Learnt::New if self.now >= self.stale_flows_until => {}
-            Learnt::New => delete_flows_to(station, out),
+            Learnt::New => {
+                self.known.flows.host_came_at = self.time;
+                if self.time < self.known.flows.stale_until {
+                    delete_flows_to(station, out);
+                }
+            }
             Learnt::Moved(_) => {
+                self.known.flows.host_came_at = self.time;
                 self.stats.moved += 1;
                 delete_flows_of(station, out);
             }
@@ -53,7 +59,7 @@ impl Forwarding {
         if is_news && cx.directory.is_some() && (is_edge || self.is_in_segment(cx, header, port)) {
             self.report_host(cx, Sighting::of(station, port, arp), learnt, out);
             if let Some(address) = arp.and_then(|arp| arp.address) {
-                self.addresses.confirm(cx, station, port, address);
+                self.known.addresses.confirm(cx, station, port, address, self.time);
             }
         }
         learnt
@@ -94,7 +100,7 @@ impl Forwarding {
             delete_flows_to(station, out);
         }
         out.tell(AppEvent::HostSeen(seen));
-        let is_flap = |there| self.moves.note(MacFlap { station, here, there }, self.now);
+        let is_flap = |there| self.known.moves.note(MacFlap { station, here, there }, self.time);
         if before
             .filter(|there| !cx.topology.segment(here.0, here.1).contains(there))
             .is_some_and(is_flap)
@@ -104,18 +110,27 @@ impl Forwarding {
     }
 
     /// Reports the addresses that flap between two ports.
-    pub(super) fn report_flaps(&self, out: &mut dyn Out) {
-        out.tell(AppEvent::Thefts(self.moves.flapping().collect()));
+    pub(super) fn report_flaps(&mut self, out: &mut dyn Out) {
+        report(
+            &mut self.reported.flaps,
+            self.known.moves.flapping().collect(),
+            AppEvent::Thefts,
+            out,
+        );
     }
 
-    /// Adopts the directory's hosts at this switch, and reports those that it lacks.
-    pub(super) fn share_hosts(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let Some(directory) = cx.directory else { return };
-        for known in directory.at(cx.dpid) {
+    /// Adopts the directory's hosts at this switch.
+    pub(super) fn adopt_hosts(&mut self, cx: &Context<'_>) {
+        for known in cx.directory.into_iter().flat_map(|directory| directory.at(cx.dpid)) {
             if self.is_edge(known.port) {
                 self.hosts.inherit(known.station, Host::new(known.port, self.now));
             }
         }
+    }
+
+    /// Reports the hosts of this switch that the directory lacks.
+    pub(super) fn share_hosts(&self, cx: &Context<'_>, out: &mut dyn Out) {
+        let Some(directory) = cx.directory else { return };
         let is_known = |station: Station, port| {
             directory.find(station).is_some_and(|known| known.place() == (cx.dpid, port))
         };

@@ -3,9 +3,10 @@
 use super::Forwarding;
 use crate::{AppEvent, Context, Out};
 use openflow::{PortNo, PortState};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct LogicalPorts {
     /// The members of each bond that are up. The first stands for all: it has been up for longest.
     bonds: Vec<Vec<PortNo>>,
@@ -24,7 +25,7 @@ impl LogicalPorts {
 impl Forwarding {
     /// Follows a change of the setup, the ports or the links.
     pub(super) fn follow_logical_ports(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let (setup, before) = (cx.setup, std::mem::take(&mut self.logical));
+        let (setup, before) = (cx.setup, std::mem::take(&mut self.known.logical));
         if !setup.is_switched() {
             return;
         }
@@ -49,9 +50,11 @@ impl Forwarding {
             });
             idle.extend(members.extract_if(.., |port| settings(port) != first));
             members.sort_by_key(|port| {
+                // Nodes whose sessions began later cannot tell which has been up for longest.
+                let is_first = before.bonds.iter().any(|members| members.first() == Some(port));
                 cx.ports
                     .find_up(*port)
-                    .map(|(it, since)| (!it.port.state.contains(PortState::LIVE), since))
+                    .map(|(it, since)| (!it.port.state.contains(PortState::LIVE), !is_first, since))
             });
             idle.extend(members.iter().skip(1));
         }
@@ -63,15 +66,15 @@ impl Forwarding {
             .map(|it| it.1)
             .collect();
         for &port in idle.difference(&before.idle) {
-            self.probes.forget_port(cx, port, out);
-            self.guard.forget_port(port);
-            self.snooping.forget_port(port);
+            self.known.probes.forget_port(cx, port, out);
+            self.known.guard.forget_port(port);
+            self.known.snooping.forget_port(port);
             let stations = self.forget_port(port, out);
             if !stations.is_empty() {
                 out.tell(AppEvent::Unplugged(stations));
             }
         }
-        self.logical = LogicalPorts { bonds, idle, awaiting };
+        self.known.logical = LogicalPorts { bonds, idle, awaiting };
     }
 
     /// Returns the open ports that hosts may be behind.

@@ -14,26 +14,28 @@
 //! Known unicast passes a blocked port: it follows the reverse path of an earlier frame, so it cannot loop.
 
 use super::recent::{RECENT, Recent};
+use crate::time::Time;
 use openflow::{Dpid, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The frames that one switch flooded recently, and the ports on which they returned.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct LoopGuard {
     recent: Recent,
     suspects: BTreeMap<PortNo, Suspect>,
 }
 
 /// A port by which something came back.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Deserialize, Hash, Serialize)]
 struct Suspect {
-    first: Duration,
-    last: Duration,
+    first: Time,
+    last: Time,
     returned: u32,
     blocked: bool,
     /// A frame that arrived on the blocked port, and by no other yet.
-    alone: Option<(u64, Duration)>,
+    alone: Option<(u64, Time)>,
 }
 
 /// Returns needed to block a port: one or two occur while a tree changes.
@@ -55,13 +57,7 @@ impl LoopGuard {
     }
 
     /// Records a frame, and returns whether to flood it: not if it has returned, or arrived on a blocked port.
-    pub(super) fn may_flood(
-        &mut self,
-        dpid: Dpid,
-        port: PortNo,
-        frame: &[u8],
-        now: Duration,
-    ) -> bool {
+    pub(super) fn may_flood(&mut self, dpid: Dpid, port: PortNo, frame: &[u8], now: Time) -> bool {
         let digest = self.recent.digest(frame);
         let first = self.recent.find(digest, now);
         if !self.suspects.is_empty() {
@@ -80,11 +76,18 @@ impl LoopGuard {
     }
 
     /// Records a unicast frame, and returns whether it passed recently. Hosts may send identical frames, so on the same port only a
-    /// quick repeat counts.
-    pub(super) fn has_passed(&mut self, port: PortNo, frame: &[u8], now: Duration) -> bool {
+    /// quick repeat counts, and only where the network `has_loops` that may bring two copies together.
+    pub(super) fn has_passed(
+        &mut self,
+        port: PortNo,
+        frame: &[u8],
+        has_loops: bool,
+        now: Time,
+    ) -> bool {
         let digest = self.recent.digest(frame);
         let before = self.recent.find_with_age(digest, now);
-        let has_passed = before.is_some_and(|(first, age)| first != port || age < ROUND);
+        let has_passed =
+            before.is_some_and(|(first, age)| first != port || has_loops && age < ROUND);
         if !has_passed {
             self.recent.note(digest, port, now);
         }
@@ -92,19 +95,19 @@ impl LoopGuard {
     }
 
     /// Returns whether a frame has come by this port before.
-    pub(super) fn is_repeat(&self, port: PortNo, frame: &[u8], now: Duration) -> bool {
+    pub(super) fn is_repeat(&self, port: PortNo, frame: &[u8], now: Time) -> bool {
         self.recent.find(self.recent.digest(frame), now) == Some(port)
     }
 
     /// Returns whether it has done so too recently for a host to repeat it.
-    pub(super) fn is_quick_repeat(&self, port: PortNo, frame: &[u8], now: Duration) -> bool {
+    pub(super) fn is_quick_repeat(&self, port: PortNo, frame: &[u8], now: Time) -> bool {
         self.recent
             .find_with_age(self.recent.digest(frame), now)
             .is_some_and(|(first, age)| first == port && age < ROUND)
     }
 
     /// Blocks a port that an earlier owner has blocked.
-    pub(super) fn block(&mut self, port: PortNo, now: Duration) {
+    pub(super) fn block(&mut self, port: PortNo, now: Time) {
         let suspect =
             Suspect { first: now, last: now, returned: RETURNS, blocked: true, alone: None };
         self.suspects.insert(port, suspect);
@@ -121,7 +124,7 @@ impl LoopGuard {
     }
 
     /// Opens blocked ports and clears suspects whose time is up.
-    pub(super) fn tick(&mut self, now: Duration) {
+    pub(super) fn tick(&mut self, now: Time) {
         self.suspects.retain(|_, suspect| {
             let is_only_way = suspect.alone.is_some_and(|(_, at)| at + OTHER_PATH <= now);
             now < suspect.last + QUIET && !is_only_way
@@ -144,7 +147,7 @@ impl LoopGuard {
         self.suspects.clear();
     }
 
-    fn note_return(&mut self, dpid: Dpid, port: PortNo, now: Duration) {
+    fn note_return(&mut self, dpid: Dpid, port: PortNo, now: Time) {
         let new = Suspect { first: now, last: now, returned: 0, blocked: false, alone: None };
         let suspect = self.suspects.entry(port).or_insert(new);
         // Occasional returns do not indicate a loop.
@@ -156,7 +159,7 @@ impl LoopGuard {
     }
 
     /// Keeps a port blocked if its frame also arrives on another port.
-    fn compare(&mut self, digest: u64, port: PortNo, now: Duration) {
+    fn compare(&mut self, digest: u64, port: PortNo, now: Time) {
         for (_, suspect) in self.suspects.iter_mut().filter(|(blocked, _)| **blocked != port) {
             if suspect.alone.is_some_and(|(alone, _)| alone == digest) {
                 (suspect.alone, suspect.last) = (None, now);
@@ -175,13 +178,13 @@ fn delay(dpid: Dpid, port: PortNo) -> Duration {
 mod tests {
     use super::*;
 
-    const MS: fn(u64) -> Duration = Duration::from_millis;
+    const MS: fn(u64) -> Time = Time::from_millis;
     const S1: Dpid = Dpid(1);
 
     /// Frames go out, and each comes back by port 2, every 100 ms for a while; returns when the port was blocked.
-    fn returns(guard: &mut LoopGuard, from_ms: u64, number: u64) -> Option<Duration> {
+    fn returns(guard: &mut LoopGuard, from_ms: u64, number: u64) -> Option<Time> {
         (0..number).map(|n| MS(from_ms + n * 100)).find(|&now| {
-            let frame = now.as_millis().to_be_bytes();
+            let frame = now.elapsed().as_millis().to_be_bytes();
             assert!(guard.may_flood(S1, PortNo(1), &frame, now));
             assert!(!guard.may_flood(S1, PortNo(2), &frame, now));
             guard.tick(now);
@@ -204,10 +207,10 @@ mod tests {
     fn a_port_by_which_frames_keep_returning_is_blocked_until_they_stop() {
         let mut guard = LoopGuard::default();
         let at = returns(&mut guard, 0, 20).expect("blocked within two seconds");
-        assert!(at >= DELAY_MIN);
+        assert!(at.elapsed() >= DELAY_MIN);
         assert!(!guard.may_flood(S1, PortNo(2), b"loop", at), "nothing floods from it");
         assert!(guard.may_flood(S1, PortNo(1), b"loop", at), "it comes by both ways");
-        guard.tick(at + QUIET - MS(1));
+        guard.tick(at + QUIET - Duration::from_millis(1));
         assert!(guard.blocks(PortNo(2)));
         guard.tick(at + QUIET);
         assert!(!guard.blocks(PortNo(2)));

@@ -13,7 +13,7 @@
 //!
 //! # Loops
 //!
-//! [`Probes`] discover links, and the tree is computed from those that the cluster knows ([`Topology`](crate::Topology)). Loops are
+//! [`Probes`](probes::Probes) discover links, and the tree is computed from those that the cluster knows ([`Topology`](crate::Topology)). Loops are
 //! possible until it knows them. This is a ring of four switches that power up together, while hosts broadcast:
 //!
 //! ```text
@@ -25,9 +25,9 @@
 //! ~540 ms the log has the links; all nodes compute the same tree, and s1 floods along it
 //! ```
 //!
-//! If lost probes or a slow log hide a link, the [`LoopGuard`] drops floods that return. A node that takes over probed ports skips the
-//! hold-down, except for ports that came up recently. An owner records once in the log that it has probed, and the log keeps this, like
-//! the switch's links, until no node has a session with the switch. A migration's source also tells the target directly. An owner whose
+//! If lost probes or a slow log hide a link, the [`LoopGuard`] drops floods that return. A hand-over continues the probing
+//! (`knowledge`). After a failover, the new owner skips the hold-down, except for ports that came up recently. An owner records once in the
+//! log that it has probed, and the log keeps this, like the switch's links, until no node has a session with the switch. An owner whose
 //! session restarts probes all ports again, because the switch may have restarted.
 //!
 //! # Forged links
@@ -42,14 +42,12 @@
 //! behind it, and relearns them from floods along the new tree. Frames in flight still follow the old tree, so newly learnt addresses
 //! are flushed a few more times (`FLUSH_AGAIN`).
 //!
-//! Level-1 nodes drop frames from cables outside the tree. While the cluster has one, every change of the tree flushes addresses.
-//!
 //! An unplugged host may reappear anywhere without sending. All switches forget the hosts of a port that goes down (`Unplugged`).
 //!
 //! # Stale flows
 //!
 //! Flows must agree with the address table, so they are deleted when it changes. They match the ingress port, so a host that moves
-//! raises a packet-in. An earlier owner's flows are unknown; until they have timed out, learning an address deletes the flows to it.
+//! raises a packet-in. A failed owner's flows are unknown; until they have timed out, learning an address deletes the flows to it.
 
 mod addresses;
 mod advertisements;
@@ -59,6 +57,9 @@ mod changes;
 mod discovery;
 mod flows;
 mod gateway;
+mod hand_over;
+mod hold_down;
+mod knowledge;
 mod learning;
 mod liveness;
 mod logical;
@@ -69,6 +70,7 @@ mod plan;
 pub(crate) mod probes;
 mod proxy_arp;
 mod recent;
+mod reported;
 mod screening;
 mod sections;
 mod sent;
@@ -76,14 +78,13 @@ mod snooping;
 mod spares;
 mod switched;
 mod tags;
-mod term;
+
 pub mod trace;
 mod unicast;
 mod view;
 
 use crate::declared::Setup;
 use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST};
-use crate::hosts::flapping::FlapDetector;
 use crate::hosts::state::State;
 use crate::hosts::table::Hosts;
 use crate::packet::ethernet::{EXPERIMENTAL, Header, LLDP};
@@ -91,30 +92,30 @@ use crate::packet::frames::USUAL_MTU;
 use crate::packet::ip::Datagram;
 use crate::packet::resolution::ArpMessage;
 use crate::pipeline::Stage;
+use crate::policy::rules::digest;
 use crate::stats::{DropReason, Stats};
+use crate::time::{Clock, Time};
 use crate::{
-    App, AppEvent, Choice, Context, Egress, GATEWAY_MAC, ImportError, Loop, Out, PortEntry, Route,
-    Station, TokenBucket, Vlans,
+    App, AppEvent, Choice, Context, Egress, GATEWAY_MAC, ImportError, Out, PortEntry, Route,
+    Shedding, Station, Vlans,
 };
-use addresses::AddressChecks;
-use answered::Answered;
+
 use flows::{delete_flows_of, packet_out, pair};
-use gateway::Unresolved;
+use hold_down::Term;
+use knowledge::Knowledge;
 use loop_guard::LoopGuard;
 use openflow::{
     Action, Answer, BufferId, Dpid, FlowMod, FlowStats, Message, PacketIn, PortNo, PortStatus, Xid,
 };
 use paths::Paths;
 use plan::Pipeline;
-use probes::Probes;
-use screening::Screening;
+use reported::Reported;
 use sent::SentFlows;
-use snooping::Snooping;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tables::miss;
 use tags::with_own_tag;
-use term::Term;
+
 use view::View;
 
 pub use liveness::LINK_TIMEOUT;
@@ -123,49 +124,36 @@ pub use liveness::LINK_TIMEOUT;
 #[derive(Debug)]
 pub struct Forwarding {
     seed: u64,
+    link_timeout: Duration,
+    /// Whether a request for a known address goes to its host alone.
+    answers_requests: bool,
+    stats: Stats,
+    /// What follows the switch from owner to owner, and the clock of its times.
+    known: Knowledge,
+    clock: Clock,
     hosts: Hosts,
-    probes: Probes,
-    guard: LoopGuard,
-    screening: Screening,
-    term: Option<Term>,
-    /// When this node was first handed the switch with unprobed ports, until they are probed. It outlasts terms, which may all be shorter than that takes.
-    probing_since: Option<Duration>,
-    /// The last owner's state, kept until a call supplies the time and the ports.
+    /// The last owner's hosts, kept until a call supplies the ports, and whether its knowledge has come with them.
     inherited: Option<State>,
+    is_continued: bool,
+    term: Option<Term>,
+    /// The time of the call at hand, on the node's clock and on the switch's.
+    now: Duration,
+    time: Time,
     /// Whether the packet-in at hand is replayed.
     is_replay: bool,
-    /// Until when there may be flows that an earlier owner has left.
-    stale_flows_until: Duration,
-    now: Duration,
-    aged_at: Duration,
     view: View,
     vlans: Vlans,
-    /// The last change of VLANs that this node has seen through as the owner.
-    vlans_followed: Option<Duration>,
     /// Shortest paths to other switches, if unicast uses them.
     paths: Paths,
-    moves: FlapDetector,
-    /// Requests that were passed to one host; `None` if all are flooded.
-    answered: Option<Answered>,
-    /// When a topology change last flushed addresses, and how often the flush was repeated.
-    flush: Option<(Duration, usize)>,
-    floods: TokenBucket,
-    /// Limits the log of each rule, by its index, at a switch without meters.
-    denials: BTreeMap<usize, TokenBucket>,
-    /// Floods beyond that limit for the packet-ins that were last held back.
-    spare_floods: usize,
-    /// Ports that are blocked for a loop, as last reported.
-    loops: Vec<Loop>,
-    stats: Stats,
-    sent: SentFlows,
     pipeline: Box<Pipeline>,
-    snooping: Snooping,
-    unresolved: Unresolved,
-    mtus: path_mtu::PathMtus,
-    addresses: AddressChecks,
-    logical: logical::LogicalPorts,
-    calls: calls::Calls,
-    advertisements: advertisements::Advertisements,
+    sent: SentFlows,
+    reported: Reported,
+    /// Floods beyond the limit for the packet-ins that were last held back.
+    spare_floods: usize,
+    /// The revision of the directory that the checks of addresses agree with.
+    checked_hosts: Option<u64>,
+    /// The VLANs whose hosts are asked for their groups, and the revisions that they were read from.
+    queried_vlans: (Option<(u64, Option<u64>)>, BTreeSet<u16>),
 }
 
 impl Forwarding {
@@ -173,64 +161,53 @@ impl Forwarding {
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
+            link_timeout: LINK_TIMEOUT,
+            answers_requests: true,
+            stats: Stats::default(),
+            known: Knowledge::new(seed),
+            clock: Clock::default(),
             hosts: Hosts::new(seed),
-            probes: Probes::default(),
-            guard: LoopGuard::new(seed),
-            screening: Screening::default(),
-            term: None,
-            probing_since: None,
             inherited: None,
-            is_replay: false,
-            stale_flows_until: Duration::ZERO,
+            is_continued: false,
+            term: None,
             now: Duration::ZERO,
-            aged_at: Duration::ZERO,
+            time: Time::default(),
+            is_replay: false,
             view: View::default(),
             vlans: Vlans::default(),
-            vlans_followed: None,
             paths: Paths::default(),
-            moves: FlapDetector::default(),
-            answered: Some(Answered::new(seed)),
-            flush: None,
-            floods: TokenBucket::new(FLOODS_PER_SECOND, FLOOD_BURST),
-            denials: BTreeMap::new(),
-            spare_floods: 0,
-            loops: Vec::new(),
-            stats: Stats::default(),
-            sent: SentFlows::default(),
             pipeline: Box::default(),
-            snooping: Snooping::default(),
-            unresolved: Unresolved::default(),
-            mtus: path_mtu::PathMtus::default(),
-            addresses: AddressChecks::default(),
-            logical: logical::LogicalPorts::default(),
-            calls: calls::Calls::default(),
-            advertisements: advertisements::Advertisements::default(),
+            sent: SentFlows::default(),
+            reported: Reported::default(),
+            spare_floods: 0,
+            checked_hosts: None,
+            queried_vlans: Default::default(),
         }
     }
 
-    /// Suspects a link once it has carried nothing for this long; never if that is zero.
+    /// Suspects a link once it has carried nothing for this long. With zero, it asks for no echoes.
     #[must_use]
-    pub fn with_link_timeout(mut self, timeout: Duration) -> Self {
-        self.probes.liveness = liveness::Liveness::new(timeout);
-        self
+    pub fn with_link_timeout(self, link_timeout: Duration) -> Self {
+        Self { link_timeout, ..self }
     }
 
     /// Floods every ARP and neighbour request.
     #[must_use]
     pub fn without_answers(self) -> Self {
-        Self { answered: None, ..self }
+        Self { answers_requests: false, ..self }
     }
 }
 
 impl App for Forwarding {
     fn owned(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.pipeline.forget_switch();
-        self.snooping.start_over();
+        self.known.snooping.start_over();
+        (self.is_continued, self.known.hold_down.has_flows) = (false, false);
         self.refresh(cx, out);
         if !self.pipeline.is_switched() {
             out.send(&Message::FlowMod(miss()));
         }
-        self.probes.announce_anew();
+        self.known.probes.announce_anew();
         self.announce(cx, out);
     }
 
@@ -261,9 +238,7 @@ impl App for Forwarding {
     }
 
     fn floods_by(&self, cx: &Context<'_>, port: PortNo) -> bool {
-        cx.ports
-            .find_up(port)
-            .is_none_or(|(entry, up_since)| self.is_loop_free(cx, entry, up_since))
+        cx.ports.find_up(port).is_none_or(|(entry, up_since)| self.is_loop_free(entry, up_since))
     }
 
     fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out) {
@@ -278,7 +253,7 @@ impl App for Forwarding {
             self.announce(cx, out);
             return;
         }
-        self.probes.forget_port(cx, port, out);
+        self.known.probes.forget_port(cx, port, out);
         if entry.is_some_and(|entry| entry.sends() && entry.receives()) {
             return;
         }
@@ -290,7 +265,7 @@ impl App for Forwarding {
         if self.view.has_paths {
             return self.forget_elsewhere(cx, stations, out);
         }
-        let has_stale_flows = self.now < self.stale_flows_until;
+        let has_stale_flows = self.time < self.known.flows.stale_until;
         for station in stations {
             // A host at an edge port has already reappeared here.
             let place = cx.directory.and_then(|directory| directory.place_of(*station));
@@ -317,30 +292,31 @@ impl App for Forwarding {
 
     fn tick(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.refresh(cx, out);
+        self.known.ticked_at = self.time;
         self.announce(cx, out);
-        for found in self.probes.check_again(cx) {
+        for found in self.known.probes.check_again(cx, self.time) {
             self.count(found);
         }
         self.report_links(cx, out);
-        self.guard.tick(self.now);
+        self.known.guard.tick(self.time);
         self.flush_again(out);
         self.repeat_probes(cx, out);
         self.ask_for_echoes(cx, out);
-        self.term.iter_mut().for_each(|term| term.end_round(out));
+        self.end_round(out);
         self.judge_cables(cx, out);
         self.greet_movers(cx, out);
-        if !self.snooping.is_calm(self.now) {
-            self.snooping.expire(self.now);
+        if !self.known.snooping.is_calm(self.time) {
+            self.known.snooping.expire(self.time);
         }
-        if self.now >= self.aged_at + AGE_EVERY {
+        if self.time >= self.known.aged_at + AGE_EVERY {
             self.age(cx, out);
         }
     }
 
     fn reply(&mut self, xid: Xid, message: &Message, now: Duration) -> bool {
-        let has_flows = self.pipeline.is_in_place();
-        self.term.as_mut().is_some_and(|term| term.confirm(xid, message, has_flows))
-            || self.probes.liveness.count(xid, message, now)
+        self.confirm_round(xid, message)
+            || self.term.is_some()
+                && self.known.probes.liveness.count(xid, message, self.clock.at(now))
     }
 
     fn plan(&mut self, cx: &Context<'_>, installed: &mut tables::Pipeline, out: &mut dyn Out) {
@@ -355,22 +331,11 @@ impl App for Forwarding {
     fn advance(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.refresh(cx, out);
         // Nobody reports a port while its owner has no lease, or is handing the switch over.
-        for port in self.probes.ports_gone(cx) {
-            self.probes.forget_port(cx, port, out);
+        for port in self.known.probes.ports_gone(cx) {
+            self.known.probes.forget_port(cx, port, out);
             self.unplug(cx, port, out);
         }
-        // A switch that keeps moving may leave before the next tick.
-        let is_overdue = self.probes.liveness.take_overdue(self.now);
-        if is_overdue || self.probing_since.is_some() {
-            self.announce(cx, out);
-            self.report_links(cx, out);
-            self.probing_since = self.probing_since.filter(|_| !self.has_probed());
-        }
-        if is_overdue {
-            self.ask_for_echoes(cx, out);
-            self.judge_cables(cx, out);
-        }
-        if !self.unresolved.is_empty() {
+        if !self.known.unresolved.is_empty() {
             self.resolve(cx, out);
         }
     }
@@ -382,56 +347,70 @@ impl App for Forwarding {
     }
 
     fn is_calm(&self) -> bool {
-        let has_discovered = self.has_probed() && self.probes.is_calm() && self.guard.is_calm();
-        let has_planned = self.pipeline.is_calm()
-            && self.snooping.is_calm(self.now)
-            && self.unresolved.is_empty()
-            && self.mtus.is_calm()
-            && self.logical.awaiting.is_empty();
-        has_discovered && has_planned && self.flush.is_none()
+        let has_discovered =
+            self.has_probed() && self.known.probes.is_calm() && self.known.guard.is_calm();
+        let has_planned = !self.pipeline.is_due()
+            && self.known.spares.is_calm()
+            && self.known.waits.is_empty()
+            && self.known.snooping.is_calm(self.time)
+            && self.known.unresolved.is_empty()
+            && self.known.mtus.is_calm()
+            && self.known.logical.awaiting.is_empty();
+        has_discovered && has_planned && self.known.flows.flush.is_none()
     }
 
-    fn export(&self) -> Vec<u8> {
-        self.state().write()
+    fn since_tick(&self) -> Duration {
+        self.time.since(self.known.ticked_at)
     }
 
-    fn export_changes(&self, copy: &[u8]) -> Vec<u8> {
-        State::read(copy)
-            .map_or_else(|_| self.export(), |copy| self.state().changes_since(&copy).write())
+    fn export(&self, now: Duration) -> Vec<u8> {
+        self.write(&self.state(now), now)
     }
 
-    fn import_changes(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
-        let changes = State::read(bytes)?;
-        self.inherited = self.inherited.take().map(|copy| copy.with_changes(changes));
-        Ok(())
+    fn import(&mut self, bytes: &[u8], now: Duration) -> Result<(), ImportError> {
+        let (state, knowledge) = State::read(bytes)?;
+        self.inherit(Some(state), knowledge, now)
     }
 
-    fn import(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
-        self.inherited = Some(State::read(bytes)?);
-        Ok(())
+    fn export_copy(&self, now: Duration) -> Vec<u8> {
+        self.state(now).write()
+    }
+
+    fn export_changes(&self, copy: &[u8], now: Duration) -> Vec<u8> {
+        match State::read(copy) {
+            Ok((copy, _)) => self.write(&self.state(now).changes_since(&copy), now),
+            Err(_) => self.export(now),
+        }
+    }
+
+    fn import_changes(&mut self, bytes: &[u8], now: Duration) -> Result<(), ImportError> {
+        let (changes, knowledge) = State::read(bytes)?;
+        let state = self.inherited.take().map(|copy| copy.with_changes(changes));
+        self.inherit(state, knowledge, now)
+    }
+
+    fn knowledge(&self, now: Duration) -> Vec<u8> {
+        self.known.write(self.clock.at(now), Vec::new())
+    }
+
+    fn knowledge_digest(&self) -> Option<u64> {
+        Some(digest(&self.known))
+    }
+
+    fn import_knowledge(&mut self, bytes: &[u8], now: Duration) -> Result<(), ImportError> {
+        self.inherit(None, bytes, now)
+    }
+
+    fn shedding(&mut self) -> Option<&mut Shedding> {
+        Some(&mut self.known.shedding)
     }
 
     fn disowned(&mut self) {
-        let (floods, stats, vlans_followed) =
-            (self.floods.clone(), self.stats, self.vlans_followed);
-        let answered = self.answered.as_ref().map(|_| Answered::new(self.seed));
-        let liveness = match self.term {
-            Some(term) => self.probes.liveness.for_next_term(self.now.saturating_sub(term.since)),
-            // This node has lost a race.
-            None => std::mem::take(&mut self.probes.liveness),
-        };
-        let probing_since = self.probing_since.filter(|_| !self.has_probed());
-        let probes = probing_since.map(|_| std::mem::take(&mut self.probes)).unwrap_or_default();
-        *self = Self {
-            floods,
-            stats,
-            answered,
-            vlans_followed,
-            probing_since,
-            probes,
-            ..Self::new(self.seed)
-        };
-        self.probes.liveness = liveness;
+        let Self { link_timeout, answers_requests, stats, known, clock, .. } =
+            std::mem::replace(self, Self::new(self.seed));
+        (self.link_timeout, self.answers_requests, self.stats) =
+            (link_timeout, answers_requests, stats);
+        (self.known, self.clock) = (known, clock);
     }
 
     fn expect_held(&mut self, packets: usize) {
@@ -440,7 +419,7 @@ impl App for Forwarding {
 
     /// Covers the ports that were up at take-over, whichever owner probed them.
     fn has_probed(&self) -> bool {
-        self.term.is_some_and(|term| term.has_settled(Duration::ZERO, self.now))
+        self.is_settled(Duration::ZERO)
     }
 
     #[inline]
@@ -468,25 +447,25 @@ impl Forwarding {
 
     /// Does what is due once a second.
     fn age(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        self.aged_at = self.now;
+        self.known.aged_at = self.time;
         let silent = self.hosts.expire(self.now);
         silent.iter().for_each(|station| delete_flows_of(*station, out));
         self.report_silent(cx, silent, out);
-        if self.moves.expire(self.now) {
-            self.report_flaps(out);
-        }
-        self.probes.expire(cx, out);
-        self.screening.expire(self.now);
-        self.mtus.expire(self.now);
+        self.known.moves.expire(self.time);
+        self.report_flaps(out);
+        self.known.probes.expire(cx, self.time, out);
+        self.known.screening.expire(self.time);
+        self.known.mtus.expire(self.time);
+        self.known.answered.expire(self.time);
         self.report_loops(cx, out);
         self.check_addresses(cx, out);
         self.report_switching(out);
         if self.pipeline.is_switched() {
-            self.snooping.expire(self.now);
+            self.known.snooping.expire(self.time);
             self.query_members(cx, out);
             self.seek(cx, out);
             let ports = self.host_ports(cx);
-            self.advertisements.send(cx, ports, out);
+            self.known.advertisements.send(cx, ports, self.time, out);
             self.teach_bridges(cx, out);
         }
     }
@@ -494,7 +473,7 @@ impl Forwarding {
     /// Catches up with the clock, the setup, the topology and the VLANs.
     #[inline(always)]
     fn refresh(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        self.now = cx.now;
+        (self.now, self.time) = (cx.now, self.clock.at(cx.now));
         if self.term.is_none() {
             self.begin(cx, out);
         }
@@ -511,8 +490,8 @@ impl Forwarding {
 
     /// Forgets the hosts of a port that passes no frames.
     fn unplug(&mut self, cx: &Context<'_>, port: PortNo, out: &mut dyn Out) {
-        self.guard.forget_port(port);
-        self.snooping.forget_port(port);
+        self.known.guard.forget_port(port);
+        self.known.snooping.forget_port(port);
         let unplugged = self.forget_port(port, out);
         // Hosts behind a cable belong to other switches, and the link's loss is reported separately.
         if !cx.topology.is_cable(cx.dpid, port) && !unplugged.is_empty() {
@@ -534,7 +513,7 @@ impl Forwarding {
             return self.handle_chained(cx, &header, packet, out);
         };
         if header.ethertype == LLDP {
-            let found = self.probes.lldp(cx, in_port, &packet.data)?;
+            let found = self.known.probes.lldp(cx, in_port, &packet.data, self.time)?;
             return self.discovered(cx, found, out);
         }
         if header.is_link_local() {
@@ -543,9 +522,9 @@ impl Forwarding {
         }
         if header.ethertype == EXPERIMENTAL {
             if [ECHO_REQUEST, ECHO_REPLY].contains(&header.dst) {
-                return self.probes.echo(cx, in_port, &packet.data);
+                return self.known.probes.echo(cx, in_port, &packet.data, self.time);
             }
-            let found = self.probes.broadcast_probe(cx, in_port, &packet.data)?;
+            let found = self.known.probes.broadcast_probe(cx, in_port, &packet.data, self.time)?;
             self.probe_if_screened(cx, in_port, out);
             return self.discovered(cx, found, out);
         }
@@ -555,7 +534,7 @@ impl Forwarding {
         if packet.is_truncated() {
             return Err(DropReason::Truncated);
         }
-        if !self.is_settled(up_since) && !self.logical.awaiting.contains(&in_port) {
+        if !self.is_settled(up_since) && !self.known.logical.awaiting.contains(&in_port) {
             return Err(DropReason::NotSettled);
         }
         if !self.accepts_from(entry) {
@@ -589,12 +568,12 @@ impl Forwarding {
         }
         let has_returned = match egress {
             Egress::Flow(_) | Egress::Drop => false,
-            Egress::Once(_) => self.guard.has_passed(in_port, &packet.data, self.now),
-            Egress::Flood => !self.guard.may_flood(
+            Egress::Once(_) => self.has_passed(cx, in_port, &packet.data),
+            Egress::Flood => !self.known.guard.may_flood(
                 cx.dpid,
                 in_port,
                 &with_own_tag(&header, &packet.data),
-                self.now,
+                self.time,
             ),
         };
         if has_returned {
@@ -615,12 +594,6 @@ impl Forwarding {
             Egress::Flood => self.flood(cx, &header, packet, in_port, out),
             Egress::Drop => Err(DropReason::Nowhere),
         }
-    }
-
-    fn state(&self) -> State {
-        // The switch may migrate again before any event has arrived.
-        let own = || State::new(self.has_probed(), self.view.digest, &self.hosts, self.now);
-        self.inherited.clone().unwrap_or_else(own)
     }
 
     #[inline(always)]
@@ -692,7 +665,7 @@ impl Forwarding {
         in_port: PortNo,
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
-        if !self.floods.spend(self.now) {
+        if !self.known.limits.floods.spend(self.time.elapsed()) {
             self.spare_floods = self.spare_floods.checked_sub(1).ok_or(DropReason::OverBudget)?;
         }
         let snooped =
@@ -701,7 +674,7 @@ impl Forwarding {
             let port = entry.port.port_no;
             port != in_port
                 && entry.floods()
-                && self.is_loop_free(cx, entry, *up_since)
+                && self.is_loop_free(entry, *up_since)
                 && (self.view.is_link(port)
                     || snooped.is_none_or(|it| self.wants(cx, port, header.vlan, &it)))
         });
@@ -715,22 +688,16 @@ impl Forwarding {
     }
 
     #[inline]
-    fn is_loop_free(&self, cx: &Context<'_>, entry: &PortEntry, up_since: Duration) -> bool {
+    fn is_loop_free(&self, entry: &PortEntry, up_since: Duration) -> bool {
         let port = entry.port.port_no;
         self.is_settled(up_since)
-            && !self.guard.blocks(port)
-            && !self.logical.idle.contains(&port)
+            && !self.known.guard.blocks(port)
+            && !self.known.logical.idle.contains(&port)
             && if self.view.is_link(port) {
                 !self.view.silent.contains(&port)
             } else {
-                !self.probes.holds_back(cx, entry)
+                !self.known.probes.holds_back(entry, self.time)
             }
-    }
-
-    /// Returns whether a port that has been up since then has been probed for long enough.
-    #[inline(always)]
-    fn is_settled(&self, up_since: Duration) -> bool {
-        self.term.is_some_and(|term| term.has_settled(up_since, self.now))
     }
 
     /// Keeps the recursion out of [`Self::handle_frame`], so that can be inlined.
@@ -750,12 +717,12 @@ impl Forwarding {
     #[inline(always)]
     fn accepts_from(&self, entry: &PortEntry) -> bool {
         let port = entry.port.port_no;
-        if !self.logical.idle.is_empty() && self.logical.idle.contains(&port) {
+        if !self.known.logical.idle.is_empty() && self.known.logical.idle.contains(&port) {
             false
         } else if self.view.is_link(port) {
             !self.view.closed.contains(&port)
         } else {
-            entry.receives() && !self.probes.refuses(entry)
+            entry.receives() && !self.known.probes.refuses(entry)
         }
     }
 }

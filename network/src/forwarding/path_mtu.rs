@@ -4,9 +4,10 @@
 //! is padded to the same length, and a short one behind it:
 //!
 //! - It answers the long one, or neither: the switch sends no more copies of such packets for a while.
-//! - It answers only the short one: the packet was lost, so the gateway fragments the copy, or answers "too big".
+//! - It answers only the short one: the packet was lost, so the gateway fragments the copy, or answers "too big". The switch then
+//!   leaves such packets to the gateway.
 //!
-//! Jumbo packets therefore never wait for a node, and a network without them sees no probe.
+//! Jumbo packets that fit therefore never wait for a node, and a network without them sees no probe.
 
 use super::Forwarding;
 use super::gateway::tag_of;
@@ -16,37 +17,44 @@ use crate::packet::icmp::Undelivered;
 use crate::packet::ip::{Datagram, TCP};
 use crate::packet::resolution::Request;
 use crate::pipeline::registers::is_large;
-use crate::pipeline::{Stage, routes::probe_addresses};
+use crate::pipeline::{
+    Stage,
+    routes::{Mtu, probe_addresses},
+};
+use crate::time::Time;
 use crate::{Context, GATEWAY_MAC, Out, Station};
 use ipnet::IpNet;
 use openflow::PacketIn;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
 /// What one switch knows of the ways to hosts, and to the networks behind routers.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct PathMtus {
-    /// The longest packet that arrives, and until when that is believed.
-    proven: BTreeMap<IpNet, (u16, Duration)>,
+    /// What a probe has shown, and when.
+    proven: BTreeMap<IpNet, (Mtu, Time)>,
     probes: BTreeMap<Station, Probe>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug, Deserialize, Hash, Serialize)]
 struct Probe {
     to: IpNet,
     hop: IpAddr,
     length: u16,
-    ends_at: Duration,
+    ends_at: Time,
     /// Whether only the short request was answered.
     has_failed: bool,
     /// Copies of the packets that wait for the result.
     frames: Vec<(Header, Vec<u8>)>,
 }
 
-/// How long a probe waits or its failure counts, and how long its success does. Hosts do not say when their MTU changes.
-const FAILURE_LASTS: Duration = Duration::from_secs(1);
-const SUCCESS_LASTS: Duration = Duration::from_secs(30);
+/// How long a probe waits, and how long its result counts. Hosts do not say when their MTU changes.
+const PROBE_WAITS: Duration = Duration::from_secs(1);
+const RESULT_LASTS: Duration = Duration::from_secs(30);
+/// A limit is probed again before it ends, so that the switch never sends too long a packet under steady traffic.
+const PROBE_LIMIT_AFTER: Duration = Duration::from_secs(15);
 /// Long requests of one probe, so that one loss causes no false "too big".
 const LONG_REQUESTS: usize = 3;
 /// Probes at once, and the copies that each keeps: a datagram of 64 KiB has eight jumbo fragments.
@@ -56,19 +64,27 @@ const MAX_HELD: usize = 16;
 const JUST_TOO_LONG: u16 = USUAL_MTU + 20;
 
 impl PathMtus {
-    pub(super) fn proven(&self) -> Vec<(IpNet, u16)> {
-        self.proven.iter().map(|(to, (length, _))| (*to, *length)).collect()
+    pub(super) fn proven(&self) -> Vec<(IpNet, Mtu)> {
+        self.proven.iter().map(|(to, (mtu, _))| (*to, *mtu)).collect()
     }
 
     pub(super) fn is_calm(&self) -> bool {
         self.probes.is_empty()
     }
 
-    pub(super) fn expire(&mut self, now: Duration) {
-        self.proven.retain(|_, (_, until)| now < *until);
+    pub(super) fn waiting_bytes(&self) -> usize {
+        self.probes.values().flat_map(|it| &it.frames).map(|(_, frame)| frame.len()).sum()
+    }
+
+    pub(super) fn drop_packets(&mut self) {
+        self.probes.clear();
+    }
+
+    pub(super) fn expire(&mut self, now: Time) {
+        self.proven.retain(|_, (_, at)| now < *at + RESULT_LASTS);
         let ended = self.probes.extract_if(.., |_, probe| now >= probe.ends_at);
         for (_, probe) in ended.filter(|(_, probe)| !probe.has_failed) {
-            self.proven.insert(probe.to, (probe.length, now + SUCCESS_LASTS));
+            self.proven.insert(probe.to, (Mtu { longest: probe.length, is_limit: false }, now));
         }
     }
 }
@@ -92,15 +108,32 @@ impl Forwarding {
         if header.dst != long && header.dst != short {
             return false;
         }
-        let Some(mut probe) = self.mtus.probes.remove(&header.from()) else { return true };
+        let Some(mut probe) = self.known.mtus.probes.remove(&header.from()) else { return true };
         let frames = std::mem::take(&mut probe.frames);
         if header.dst == long {
-            self.mtus.proven.insert(probe.to, (probe.length, self.now + SUCCESS_LASTS));
+            self.known
+                .mtus
+                .proven
+                .insert(probe.to, (Mtu { longest: probe.length, is_limit: false }, self.time));
         } else {
-            self.mtus.probes.insert(header.from(), Probe { has_failed: true, ..probe });
+            let longest =
+                self.known.mtus.proven.get(&probe.to).map_or(USUAL_MTU, |(mtu, _)| mtu.longest);
+            self.known.mtus.proven.insert(probe.to, (Mtu { longest, is_limit: true }, self.time));
+            // The reply to a long request may still come.
+            self.known.mtus.probes.insert(header.from(), Probe { has_failed: true, ..probe });
             frames.iter().for_each(|(header, frame)| self.check_length(cx, header, frame, out));
         }
         true
+    }
+
+    /// Returns whether a probe has shown that a routed packet is too long for its way.
+    pub(super) fn is_too_long(&self, cx: &Context<'_>, header: &Header, frame: &[u8]) -> bool {
+        let way =
+            || self.known.mtus.proven.get(&way_to(cx, Datagram::of(header, frame)?.destination)?.0);
+        let length = header.payload(frame).len();
+        length > USUAL_MTU.into()
+            && cx.setup.probes_mtus()
+            && way().is_some_and(|(mtu, _)| mtu.is_limit && length > mtu.longest.into())
     }
 
     /// Makes up for a routed packet if it is too long for its way.
@@ -115,24 +148,29 @@ impl Forwarding {
         let is_due = length > USUAL_MTU && cx.setup.probes_mtus();
         let Some(packet) = Datagram::of(header, frame).filter(|_| is_due) else { return };
         let Some((to, hop, next)) = way_to(cx, packet.destination) else { return };
-        if self.mtus.proven.get(&to).is_some_and(|(proven, _)| length <= *proven) {
+        let proven = self.known.mtus.proven.get(&to).copied();
+        if proven.is_some_and(|(mtu, _)| length <= mtu.longest) {
             return;
         }
-        if !self.mtus.probes.contains_key(&next) && self.mtus.probes.len() < MAX_PROBES {
+        let limited_at = proven.filter(|(mtu, _)| mtu.is_limit).map(|(_, at)| at);
+        if limited_at.is_none_or(|at| self.time >= at + PROBE_LIMIT_AFTER)
+            && !self.known.mtus.probes.contains_key(&next)
+            && self.known.mtus.probes.len() < MAX_PROBES
+        {
             // The switch may have reassembled the datagram, and then sends it on in shorter fragments.
             let is_exact = packet.protocol == TCP || !cx.setup.tracks(cx.dpid);
             let long = if is_exact { length } else { length.min(JUST_TOO_LONG) };
             for length in std::iter::repeat_n(Some(long), LONG_REQUESTS).chain([None]) {
                 self.inject(cx, request(cx, hop, next, length), false, out);
             }
-            let ends_at = self.now + FAILURE_LASTS;
-            self.mtus.probes.insert(
+            let ends_at = self.time + PROBE_WAITS;
+            self.known.mtus.probes.insert(
                 next,
                 Probe { to, hop, length, ends_at, has_failed: false, frames: Vec::new() },
             );
         }
-        let Some(probe) = self.mtus.probes.get_mut(&next) else { return };
-        if !probe.has_failed {
+        if limited_at.is_none() {
+            let Some(probe) = self.known.mtus.probes.get_mut(&next) else { return };
             probe.frames.extend((probe.frames.len() < MAX_HELD).then(|| (*header, frame.to_vec())));
         } else if let Some(parts) = fragments(header, frame, USUAL_MTU).filter(|_| hop.is_ipv4()) {
             parts.into_iter().for_each(|part| self.route_to(cx, next, part.into(), out));
@@ -143,7 +181,7 @@ impl Forwarding {
 
     /// Sends the short requests again. Open vSwitch in user space drops the frames that follow too long a frame in one batch.
     pub(super) fn repeat_probes(&self, cx: &Context<'_>, out: &mut dyn Out) {
-        for (next, probe) in self.mtus.probes.iter().filter(|(_, probe)| !probe.has_failed) {
+        for (next, probe) in self.known.mtus.probes.iter().filter(|(_, probe)| !probe.has_failed) {
             self.inject(cx, request(cx, probe.hop, *next, None), false, out);
         }
     }

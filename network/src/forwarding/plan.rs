@@ -1,14 +1,15 @@
 //! Plans the [pipeline](crate::pipeline) of a switch from its policy, its ports, its hosts and the topology. The reconciler installs it.
 //!
-//! Each section is compiled again when one of its inputs has changed. A new owner first reads the pipeline that is there, and takes the
-//! open ports, the hosts and the members of groups from it: the switch may have forwarded for hours without a controller.
+//! Each section is compiled again when one of its inputs has changed. A new owner first reads the pipeline that is there. Without a
+//! hand-over, it takes the open ports, the hosts and the members of groups from it: the switch may have forwarded for hours without a controller.
 
 use super::Forwarding;
 use super::flows::delete_flows;
 use super::probes::HOLD_DOWN;
 use super::sections::Sections;
-use super::spares::Spares;
-use super::view::View;
+use crate::time::Time;
+use serde::{Deserialize, Serialize};
+
 use crate::declared::Setup;
 use crate::discovery::topology::Losses;
 use crate::hosts::table::{Host, RENEW_EVERY_S};
@@ -18,7 +19,9 @@ use crate::pipeline::ports::Role;
 use crate::pipeline::registers::is_checked;
 use crate::pipeline::services::Switch;
 use crate::pipeline::tracking::{self, Around};
-use crate::pipeline::{Layout, METERS, Stage, Tallies, floods, hosts, ports, routes, rules};
+use crate::pipeline::{
+    Layout, METERS, Stage, Tallies, floods, hosts, ports, probes, routes, rules,
+};
 use crate::policy::rules::digest;
 use crate::{AppEvent, Context, Out, PortEntry, Station};
 use openflow::{
@@ -31,9 +34,9 @@ use tables::Owner;
 /// The pipeline of one switch, during one term of its owner.
 #[derive(Debug, Default)]
 pub(super) struct Pipeline {
-    /// What the switch's flows imply, until it has been adopted.
+    /// What the switch's flows imply, until all have been read.
     found: Found,
-    has_adopted: bool,
+    has_read: bool,
     has_meters: bool,
     /// Whether the switch has confirmed the last plan, as far as it took it.
     is_done: bool,
@@ -47,8 +50,7 @@ pub(super) struct Pipeline {
     kept: Option<u64>,
     /// The revision of the setup whose rules the switch has confirmed, and since when it has had rules.
     confirmed: Option<(u64, Duration)>,
-    /// Whether the flows of reactive forwarding have been deleted.
-    has_flushed: bool,
+
     reported: Option<(Stage, ErrorCode)>,
     sections: Sections,
     /// The layout of the last plan, and the tables in which the switch has reported each stage since.
@@ -68,11 +70,14 @@ pub(super) struct Pipeline {
     /// The hosts at other switches that have flows, and until when those stay that the directory does not know.
     remote: BTreeMap<Station, Dpid>,
     keeps_until: Duration,
-    /// Until when each new host is new, each sender counts as moved, and each port waits.
-    new_hosts: BTreeMap<Station, Duration>,
-    moved: BTreeMap<Station, Duration>,
-    unprobed: BTreeMap<PortNo, Duration>,
-    spares: Spares,
+}
+
+/// Until when each new host is new, each sender counts as moved, and each port waits.
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
+pub(super) struct Waits {
+    new_hosts: BTreeMap<Station, Time>,
+    moved: BTreeMap<Station, Time>,
+    unprobed: BTreeMap<PortNo, Time>,
 }
 
 /// How long other switches may take to learn a host.
@@ -102,10 +107,6 @@ impl Pipeline {
         self.setup == Some(setup.revision)
     }
 
-    pub(super) fn has_adopted(&self) -> bool {
-        self.has_adopted
-    }
-
     /// Returns whether the switch has a pipeline, as far as it takes one.
     pub(super) fn is_in_place(&self) -> bool {
         self.confirmed.is_some() || self.kept.is_some() || self.reported.is_some()
@@ -123,7 +124,7 @@ impl Pipeline {
 
     /// Follows what the switch has; `flows` are some that it has just reported.
     pub(super) fn observe(&mut self, installed: &tables::Pipeline, flows: &[FlowStats]) {
-        if !self.has_adopted {
+        if !self.has_read {
             flows.iter().for_each(|flow| self.found.learn(flow));
         }
         self.tables
@@ -146,36 +147,40 @@ impl Pipeline {
             && !is_checked(&packet.fields)
     }
 
-    pub(super) fn is_calm(&self) -> bool {
-        let waits = !self.spares.is_calm() || !self.unprobed.is_empty();
-        !self.is_due && !waits && self.new_hosts.is_empty() && self.moved.is_empty()
+    pub(super) fn is_due(&self) -> bool {
+        self.is_due
+    }
+}
+
+impl Waits {
+    pub(super) fn is_empty(&self) -> bool {
+        self.new_hosts.is_empty() && self.moved.is_empty() && self.unprobed.is_empty()
     }
 
-    pub(super) fn note_new(&mut self, cx: &Context<'_>, station: Station) {
+    pub(super) fn note_new(&mut self, cx: &Context<'_>, station: Station, now: Time) {
         if cx.topology.has_spares() {
-            self.new_hosts.insert(station, cx.now + NEW_FOR);
+            self.new_hosts.insert(station, now + NEW_FOR);
         }
     }
 
-    pub(super) fn note_move(&mut self, station: Station, now: Duration) {
+    pub(super) fn note_move(&mut self, station: Station, now: Time) {
         if self.moved.len() < MAX_MOVED {
             self.moved.insert(station, now + GUARD_FOR);
         }
     }
 
-    pub(super) fn has_moved(&self, station: Station, now: Duration) -> bool {
+    pub(super) fn has_moved(&self, station: Station, now: Time) -> bool {
         self.moved.get(&station).is_some_and(|until| now < *until)
-    }
-
-    /// Delays the links that have joined the tree.
-    pub(super) fn follow_tree(&mut self, cx: &Context<'_>, before: &View, view: &View) {
-        if self.is_switched {
-            self.spares.follow_tree(cx, before, view);
-        }
     }
 
     pub(super) fn is_unprobed(&self, port: PortNo) -> bool {
         self.unprobed.contains_key(&port)
+    }
+
+    fn expire(&mut self, now: Time) {
+        self.new_hosts.retain(|_, until| now < *until);
+        self.moved.retain(|_, until| now < *until);
+        self.unprobed.retain(|_, until| now < *until);
     }
 }
 
@@ -197,10 +202,8 @@ impl Forwarding {
         pipeline.needs =
             Needs { places: setup.tracks(cx.dpid), senders: setup.entries.hops().next().is_some() };
         pipeline.setup = Some(setup.revision);
-        if std::mem::replace(&mut pipeline.is_switched, setup.is_switched()) && !setup.is_switched()
-        {
-            pipeline.has_flushed = false;
-        }
+        pipeline.is_switched = setup.is_switched();
+        self.known.flows.are_gone &= setup.is_switched();
         let has_rules = setup.policy.list_of(cx.dpid).is_some_and(|it| !it.list.is_empty());
         if !std::mem::replace(&mut pipeline.has_rules, has_rules && setup.has_pipeline) {
             pipeline.confirmed = None;
@@ -223,12 +226,18 @@ impl Forwarding {
         if self.pipeline.is_due {
             return;
         }
+        self.known.waits.expire(self.time);
         if cx.setup.finds_foreign_rules(cx.dpid, installed) {
             return self.pipeline.keep_foreign(cx, out);
         }
-        if !std::mem::replace(&mut self.pipeline.has_adopted, true) {
-            let found = std::mem::take(&mut self.pipeline.found);
-            if self.pipeline.is_switched {
+        if !std::mem::replace(&mut self.pipeline.has_read, true) {
+            let mut found = std::mem::take(&mut self.pipeline.found);
+            let has_flows = self.pipeline.is_switched && !found.open.is_empty();
+            if has_flows {
+                self.pipeline.remote = std::mem::take(&mut found.remote);
+                self.pipeline.keeps_until = self.now + KEEP_FOR;
+            }
+            if !std::mem::replace(&mut self.known.hold_down.has_adopted, true) && has_flows {
                 self.adopt(cx, found, out);
             }
         }
@@ -281,24 +290,21 @@ impl Forwarding {
             pipeline.confirmed =
                 Some((revision, pipeline.confirmed.map_or(self.now, |(_, since)| since)));
         }
-        pipeline.spares.report(cx, out);
+        self.known.spares.report(cx, self.time, out);
         let refusal = installed.refusal();
         if std::mem::replace(&mut pipeline.reported, refusal) != refusal {
             out.tell(AppEvent::Refused(refusal));
         }
-        if pipeline.is_switched && !std::mem::replace(&mut pipeline.has_flushed, true) {
+        if pipeline.is_switched && !std::mem::replace(&mut self.known.flows.are_gone, true) {
             delete_flows(Match::any(), PortNo::ANY, out);
-            self.stale_flows_until = Duration::ZERO;
+            self.known.flows.stale_until = Time::default();
             self.report_switching(out);
         }
     }
 
     /// Takes over the state that the switch's flows imply.
     fn adopt(&mut self, cx: &Context<'_>, mut found: Found, out: &mut dyn Out) {
-        let now = self.now;
-        if found.open.is_empty() {
-            return;
-        }
+        let now = self.time;
         // A link that the cluster does not know may lead to a switch that still floods by it.
         let is_known = |port| {
             found.open.contains(&port) && (self.view.is_link(port) || !found.links.contains(&port))
@@ -307,12 +313,10 @@ impl Forwarding {
             .ports
             .up()
             .filter(|(it, since)| !self.is_settled(*since) && !is_known(it.port.port_no));
-        self.pipeline.unprobed =
+        self.known.waits.unprobed =
             ports.map(|(entry, _)| (entry.port.port_no, now + HOLD_DOWN)).collect();
-        if let Some(term) = &mut self.term {
-            term.probed = Some(now);
-        }
-        found.blocked.iter().for_each(|port| self.guard.block(*port, now));
+        self.known.hold_down.probed = Some(now);
+        found.blocked.iter().for_each(|port| self.known.guard.block(*port, now));
         for (station, port) in found.local {
             // The directory is right if it knows the host: it may have gone or moved while the switch had no owner.
             let is_unknown = cx.directory.is_none_or(|directory| !directory.has_record(station));
@@ -320,13 +324,13 @@ impl Forwarding {
                 && cx.ports.up_since(port).is_some()
                 && cx.wired_vlans().leave(port, station.vlan).is_some()
             {
-                self.hosts.inherit(station, Host::new(port, now));
+                self.hosts.inherit(station, Host::new(port, self.now));
             }
         }
+        self.adopt_hosts(cx);
         self.share_hosts(cx, out);
-        (self.pipeline.remote, self.pipeline.keeps_until) = (found.remote, now + KEEP_FOR);
         found.listeners.routers.retain(|port| !found.links.contains(port));
-        self.snooping.adopt(found.listeners, now);
+        self.known.snooping.adopt(found.listeners, now);
     }
 
     /// Adds all sections that the switch should have.
@@ -337,15 +341,11 @@ impl Forwarding {
         installed: &mut tables::Pipeline,
     ) {
         let (now, at, setup, dpid) = (self.now, self.pipeline.layout(cx), cx.setup, cx.dpid);
-        for times in [&mut self.pipeline.new_hosts, &mut self.pipeline.moved] {
-            times.retain(|_, until| now < *until);
-        }
-        self.pipeline.unprobed.retain(|_, until| now < *until);
-        self.pipeline.spares.plan(cx, &self.view);
+        self.known.spares.plan(cx, &self.view, self.time);
         let mut roles =
             Vec::from_iter(cx.ports.up().map(|(entry, up_since)| self.role(entry, up_since)));
         let absent =
-            self.logical.awaiting.iter().filter(|port| cx.ports.up_since(**port).is_none());
+            self.known.logical.awaiting.iter().filter(|port| cx.ports.up_since(**port).is_none());
         roles.extend(absent.map(|&port| Role {
             port,
             receives: true,
@@ -357,10 +357,13 @@ impl Forwarding {
         let (links, vlans, pipeline) =
             (cx.topology.digest(), cx.vlans.digest(), &mut self.pipeline);
         let (snooping, routes, has_paths) =
-            (&self.snooping, self.paths.routes(), self.view.has_paths);
+            (&self.known.snooping, self.paths.routes(), self.view.has_paths);
         let (base, routing, needs) =
             (digest(&(at, pipeline.base)), &setup.policy.routing, pipeline.needs);
-        let hosts_revision = cx.directory.map(crate::Directory::revision);
+        let linked = Vec::from_iter(roles.iter().filter(|role| role.is_link).map(|role| role.port));
+        all.add((base, setup.is_upgraded, &linked), || probes::compile(at, setup, dpid, &linked));
+        let (hosts_revision, waits) =
+            (cx.directory.map(crate::Directory::revision), &self.known.waits);
         let of_routes = cx.directory.filter(|_| !routing.gateways.is_empty());
         let of_masks =
             of_routes.zip(setup.policy.rules_of(dpid).filter(|list| !list.named.is_empty()));
@@ -386,7 +389,7 @@ impl Forwarding {
         if !pipeline.is_switched {
             return;
         }
-        let is_guarded = !pipeline.moved.is_empty() || !self.guard.is_calm();
+        let is_guarded = !waits.moved.is_empty() || !self.known.guard.is_calm();
         let unattended: BTreeSet<Dpid> = cx
             .topology
             .unattended()
@@ -402,7 +405,7 @@ impl Forwarding {
             (!unattended.is_empty() && cx.topology.has_spares(), now < pipeline.keeps_until);
         let age = now.as_secs() / u64::from(RENEW_EVERY_S / 4);
         let known =
-            (at, self.hosts.revision(), hosts_revision, &pipeline.new_hosts, is_frozen, keeps, age);
+            (at, self.hosts.revision(), hosts_revision, &waits.new_hosts, is_frozen, keeps, age);
         all.add((digest(&known), needs), || {
             pipeline.follow_directory(cx, is_frozen, keeps);
             pipeline.remote.retain(|station, _| self.hosts.find(*station).is_none());
@@ -410,7 +413,7 @@ impl Forwarding {
                 station,
                 port: host.port,
                 is_fresh: host.silence(now).as_secs() < RENEW_EVERY_S.into(),
-                is_new: pipeline.new_hosts.contains_key(&station),
+                is_new: waits.new_hosts.contains_key(&station),
             });
             hosts::compile(at, local, &pipeline.remote, needs)
         });
@@ -420,7 +423,7 @@ impl Forwarding {
             pipeline.cut_off = (inputs, cut_off(cx));
         }
         let cut_off = &pipeline.cut_off.1;
-        let mtus = self.mtus.proven();
+        let mtus = self.known.mtus.proven();
         all.add((base, of_routes.and(hosts_revision), cut_off, &mtus), || {
             of_routes
                 .map(|it| routes::compile(at, (dpid, setup), it, cut_off, &mtus))
@@ -441,22 +444,22 @@ impl Forwarding {
             has_paths,
         };
         all.add_services(switch, routing, cx.directory, [base, digest(&(ports, links))]);
-        all.add((base, ports), || ports::compile(at, setup, dpid, &roles, cx.vlans));
+        all.add((base, ports), || ports::compile(at, setup, &roles, cx.vlans));
     }
 
     fn role(&self, entry: &PortEntry, up_since: Duration) -> Role {
         let (port, view) = (entry.port.port_no, &self.view);
         let is_open = self.is_settled(up_since)
-            && !self.pipeline.is_unprobed(port)
+            && !self.known.waits.is_unprobed(port)
             && self.accepts_from(entry);
         let (bond, is_awaiting) = (
-            self.logical.bond_of(port),
-            self.logical.awaiting.contains(&port) && self.accepts_from(entry),
+            self.known.logical.bond_of(port),
+            self.known.logical.awaiting.contains(&port) && self.accepts_from(entry),
         );
-        let is_pending = !view.is_link(port) && self.probes.has_neighbour(port);
+        let is_pending = !view.is_link(port) && self.known.probes.has_neighbour(port);
         let is_spare =
-            is_pending || view.silent.contains(&port) || self.pipeline.spares.is_joining(port);
-        let (is_edge, is_blocked) = (self.is_edge(port), self.guard.blocks(port));
+            is_pending || view.silent.contains(&port) || self.known.spares.is_joining(port);
+        let (is_edge, is_blocked) = (self.is_edge(port), self.known.guard.blocks(port));
         Role {
             port,
             receives: is_open || is_awaiting,
@@ -491,8 +494,6 @@ impl Pipeline {
 
     /// Leaves another cluster's pipeline as it is. Its rules depend on its VLANs, gateways and services, so no stage may change.
     fn keep_foreign(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        self.new_hosts.clear();
-        self.moved.retain(|_, until| cx.now < *until);
         if self.kept.replace(cx.setup.revision) != Some(cx.setup.revision) {
             self.judge_fragments(true, out);
             // A file with services is refused until every switch has reported this.

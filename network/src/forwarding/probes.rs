@@ -1,7 +1,6 @@
 //! Sends and receives the discovery frames of one switch.
 //!
-//! LLDP finds the other end of a cable, and a [`BroadcastProbe`] the other ports of a segment. Level-1 nodes do not support segments,
-//! so no broadcast probes are sent while the cluster has one.
+//! LLDP finds the other end of a cable, and a [`BroadcastProbe`] the other ports of a segment.
 //!
 //! A link is reported only once both ends flood; otherwise the tree would lead into a port that drops everything. LLDP does not carry
 //! the sender's readiness, but both ends of a cable come up together, so the peer is ready [`HOLD_DOWN`] after its first frame.
@@ -13,33 +12,35 @@ use crate::discovery::lldp::{self, Lldp};
 use crate::discovery::neighbours::{Neighbours, NewLink};
 use crate::discovery::topology::End;
 use crate::stats::DropReason;
+use crate::time::Time;
 use crate::{AppEvent, Context, Link, Out, PortEntry};
 use bytes::Bytes;
 use openflow::{Action, Dpid, Message, PacketOut, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The discovery state of one switch.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct Probes {
     /// When frames last left a port, and whether it took part in flooding then.
-    announced: BTreeMap<PortNo, (Duration, bool)>,
+    announced: BTreeMap<PortNo, (Time, bool)>,
     /// Frames whose keys are not known yet: the last of each kind by each port.
     unverified: BTreeMap<(PortNo, Reach), Unverified>,
     neighbours: Neighbours,
     /// The switches without a controller, as last seen, and the ports that lead to them.
     unattended: (BTreeSet<Dpid>, BTreeSet<PortNo>),
     /// When each port last got an echo.
-    echoes: BTreeMap<PortNo, Duration>,
-    asked_at: Duration,
+    echoes: BTreeMap<PortNo, Time>,
+    asked_at: Time,
     pub(super) liveness: Liveness,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Deserialize, Hash, Serialize)]
 struct Unverified {
     frame: BroadcastProbe,
     /// Since when a frame has been waiting at this port.
-    since: Duration,
+    since: Time,
 }
 
 /// How long a port is probed before it takes part in flooding and learning.
@@ -55,6 +56,12 @@ const PROBE_EVERY: Duration = Duration::from_millis(100);
 pub(super) const ANNOUNCE_EVERY: Duration = Duration::from_secs(3);
 
 impl Probes {
+    /// Forgets the neighbours, which may have changed while nobody probed, and keeps the doubts about cables.
+    pub(super) fn start_over(&mut self, now: Time) {
+        self.liveness.start_over(now);
+        *self = Self { liveness: std::mem::take(&mut self.liveness), ..Self::default() };
+    }
+
     /// Probes the ports that are due: often during hold-down, once at its end, and periodically afterwards. `is_settled` maps the time
     /// when a port came up to whether its hold-down is over. `idle` ports are in no segment.
     pub(super) fn announce(
@@ -62,14 +69,18 @@ impl Probes {
         cx: &Context<'_>,
         idle: &BTreeSet<PortNo>,
         is_settled: impl Fn(Duration) -> bool,
+        now: Time,
         out: &mut dyn Out,
     ) {
         for (entry, up_since) in cx.ports.up().filter(|(entry, _)| entry.may_link()) {
             let port = &entry.port;
-            let last = self.announced.get(&port.port_no).filter(|(last, _)| *last >= up_since);
+            let last = self
+                .announced
+                .get(&port.port_no)
+                .filter(|(last, _)| now.since(*last) <= cx.now.saturating_sub(up_since));
             let ready = is_settled(up_since);
             let every = if ready { ANNOUNCE_EVERY } else { PROBE_EVERY };
-            if last.is_some_and(|&(last, was_ready)| was_ready == ready && cx.now < last + every) {
+            if last.is_some_and(|&(last, was_ready)| was_ready == ready && now < last + every) {
                 continue;
             }
             let mut send = |frame: Vec<u8>| {
@@ -82,7 +93,7 @@ impl Probes {
                 let signed = cx.keys.sign(cx.dpid, port.port_no, Reach::Segment, cx.now);
                 send(BroadcastProbe { ready, signed }.encode());
             }
-            self.announced.insert(port.port_no, (cx.now, ready));
+            self.announced.insert(port.port_no, (now, ready));
         }
     }
 
@@ -91,6 +102,7 @@ impl Probes {
         &mut self,
         cx: &Context<'_>,
         is_new: impl Fn(&PortEntry) -> bool,
+        now: Time,
         out: &mut dyn Out,
     ) {
         let unattended = cx.topology.unattended();
@@ -99,21 +111,20 @@ impl Probes {
             self.neighbours
                 .ports_to(&added)
                 .into_iter()
-                .for_each(|port| self.neighbours.renew(port, |end| added.contains(&end.0), cx.now));
+                .for_each(|port| self.neighbours.renew(port, |end| added.contains(&end.0), now));
             self.unattended.0.clone_from(unattended);
         }
-        if cx.now < self.asked_at + ECHO_EVERY {
+        if now < self.asked_at + ECHO_EVERY {
             return;
         }
         self.unattended.1 = self.neighbours.ports_to(unattended);
-        self.echoes
-            .retain(|port, at| cx.now < *at + ECHO_AGE && !cx.topology.is_link(cx.dpid, *port));
+        self.echoes.retain(|port, at| now < *at + ECHO_AGE && !cx.topology.is_link(cx.dpid, *port));
         for (entry, _) in cx.ports.up().filter(|(entry, _)| entry.may_link()) {
             let port = entry.port.port_no;
             if is_new(entry) || self.unattended.1.contains(&port) || self.echoes.contains_key(&port)
             {
                 out.send(&echo_request(cx, port));
-                self.asked_at = cx.now;
+                self.asked_at = now;
             }
         }
     }
@@ -124,6 +135,7 @@ impl Probes {
         cx: &Context<'_>,
         in_port: PortNo,
         frame: &[u8],
+        now: Time,
     ) -> Result<(), DropReason> {
         let probe = BroadcastProbe::decode(frame).filter(|_| frame.starts_with(&ECHO_REPLY.0));
         let is_own = |it: &BroadcastProbe| {
@@ -135,8 +147,8 @@ impl Probes {
         if let Some((link, reach)) = self.liveness.watched(in_port)
             && is_from((link.from, link.from_port))
         {
-            self.liveness.hear(link, Some(asked_ms), cx.now);
-            self.neighbours.learn(link, reach, Some(cx.now + HOLD_DOWN), cx.now);
+            self.liveness.hear(link, Some(asked_ms), now);
+            self.neighbours.learn(link, reach, Some(now + HOLD_DOWN), now);
             return Ok(());
         }
         // A switch that has become a plain bridge passes on the echoes of others. The flows of release 0.4 leave the source as it is.
@@ -144,8 +156,8 @@ impl Probes {
             cx.topology.unattended().contains(&end.0)
                 && (is_from(end) || is_from((cx.dpid, in_port)))
         };
-        self.neighbours.renew(in_port, has_answered, cx.now);
-        self.echoes.insert(in_port, cx.now);
+        self.neighbours.renew(in_port, has_answered, now);
+        self.echoes.insert(in_port, now);
         Ok(())
     }
 
@@ -165,7 +177,7 @@ impl Probes {
     }
 
     /// Does the same for one port, unless it has just sent some.
-    pub(super) fn announce_soon(&mut self, port: PortNo, now: Duration) {
+    pub(super) fn announce_soon(&mut self, port: PortNo, now: Time) {
         self.announced.retain(|at, (last, _)| *at != port || now < *last + PROBE_EVERY);
     }
 
@@ -180,10 +192,11 @@ impl Probes {
         cx: &Context<'_>,
         in_port: PortNo,
         frame: &[u8],
+        now: Time,
     ) -> Result<Found, DropReason> {
         match lldp::decode(frame) {
             Lldp::Ours(signed) => {
-                self.learn(cx, in_port, Reach::Cable, BroadcastProbe { ready: true, signed })
+                self.learn(cx, in_port, Reach::Cable, BroadcastProbe { ready: true, signed }, now)
             }
             Lldp::Unsigned => Err(DropReason::Unsigned),
             Lldp::Foreign => Err(DropReason::Reserved),
@@ -197,9 +210,10 @@ impl Probes {
         cx: &Context<'_>,
         in_port: PortNo,
         frame: &[u8],
+        now: Time,
     ) -> Result<Found, DropReason> {
         let broadcast_probe = BroadcastProbe::decode(frame);
-        self.learn(cx, in_port, Reach::Segment, broadcast_probe.ok_or(DropReason::Reserved)?)
+        self.learn(cx, in_port, Reach::Segment, broadcast_probe.ok_or(DropReason::Reserved)?, now)
     }
 
     fn learn(
@@ -208,10 +222,11 @@ impl Probes {
         in_port: PortNo,
         reach: Reach,
         frame: BroadcastProbe,
+        now: Time,
     ) -> Result<Found, DropReason> {
         let waiting = self.unverified.get(&(in_port, reach));
-        let since = waiting.map_or(cx.now, |waiting| waiting.since);
-        self.check(cx, in_port, reach, Unverified { frame, since })
+        let since = waiting.map_or(now, |waiting| waiting.since);
+        self.check(cx, in_port, reach, Unverified { frame, since }, now)
     }
 
     /// Verifies a frame and records its link; a frame with an unknown key waits.
@@ -221,13 +236,14 @@ impl Probes {
         in_port: PortNo,
         reach: Reach,
         waiting: Unverified,
+        now: Time,
     ) -> Result<Found, DropReason> {
         let BroadcastProbe { ready, signed: signed @ Signed { origin, .. } } = waiting.frame;
         match cx.keys.check(&signed, reach, cx.now) {
             Ok(()) => {}
             Err(Rejection::Forged) => return Err(DropReason::Forged),
             Err(Rejection::Stale) => return Err(DropReason::Stale),
-            Err(Rejection::UnknownKey) if cx.now < waiting.since + WINDOW => {
+            Err(Rejection::UnknownKey) if now < waiting.since + WINDOW => {
                 self.unverified.insert((in_port, reach), waiting);
                 return Ok(Found::Later);
             }
@@ -240,18 +256,22 @@ impl Probes {
         let link =
             Link { from: origin.dpid, from_port: origin.port, to: cx.dpid, to_port: in_port };
         let ready = match reach {
-            Reach::Cable => Some(cx.now + HOLD_DOWN),
-            Reach::Segment => ready.then_some(cx.now),
+            Reach::Cable => Some(now + HOLD_DOWN),
+            Reach::Segment => ready.then_some(now),
         };
-        self.liveness.hear(link, None, cx.now);
-        let has_room = self.neighbours.learn(link, reach, ready, cx.now);
+        self.liveness.hear(link, None, now);
+        let has_room = self.neighbours.learn(link, reach, ready, now);
         Ok(if has_room { Found::Link } else { Found::NoRoom })
     }
 
     /// Checks the waiting frames again, as their keys may have arrived. Returns the result of each.
-    pub(super) fn check_again(&mut self, cx: &Context<'_>) -> Vec<Result<Found, DropReason>> {
+    pub(super) fn check_again(
+        &mut self,
+        cx: &Context<'_>,
+        now: Time,
+    ) -> Vec<Result<Found, DropReason>> {
         let waiting = std::mem::take(&mut self.unverified).into_iter();
-        waiting.map(|((port, reach), frame)| self.check(cx, port, reach, frame)).collect()
+        waiting.map(|((port, reach), frame)| self.check(cx, port, reach, frame, now)).collect()
     }
 
     /// Reports new links whose ends are ready.
@@ -259,6 +279,7 @@ impl Probes {
         &mut self,
         cx: &Context<'_>,
         is_settled: impl Fn(Duration) -> bool,
+        now: Time,
         out: &mut dyn Out,
     ) {
         let may_link = |port: PortNo| cx.ports.get(port).is_some_and(|port| port.may_link());
@@ -267,7 +288,7 @@ impl Probes {
                 && self.liveness.is_usable(cx, link)
                 && cx.ports.up_since(link.to_port).is_some_and(&is_settled)
         };
-        for NewLink { link, reach } in self.neighbours.new_links(cx.dpid, cx.now, is_ready) {
+        for NewLink { link, reach } in self.neighbours.new_links(cx.dpid, now, is_ready) {
             out.tell(match reach {
                 Reach::Cable => AppEvent::LinkSeen(link),
                 Reach::Segment => AppEvent::PathSeen(link),
@@ -275,19 +296,20 @@ impl Probes {
         }
     }
 
-    /// Adopts the cluster's links, and withdraws those at ports that are down. The first topology of a term `is_inherited`.
+    /// Adopts the cluster's links, and withdraws those at ports that are down. The topology `is_inherited` at a take-over without a hand-over.
     pub(super) fn follow_topology(
         &mut self,
         cx: &Context<'_>,
         is_inherited: bool,
+        now: Time,
         out: &mut dyn Out,
     ) {
         // Only frames that come after a failure prove that it is over.
         for (port, _) in cx.topology.closed(cx.dpid).filter(|it| !self.liveness.has_failed(it.0)) {
             self.neighbours.forget_port(port);
         }
-        self.liveness.follow(cx, is_inherited);
-        self.neighbours.follow(cx.topology, cx.dpid, cx.now);
+        self.liveness.follow(cx, is_inherited, now);
+        self.neighbours.follow(cx.topology, cx.dpid, now);
         for port in cx.topology.link_ports(cx.dpid) {
             let may_link = cx.ports.get(port).is_some_and(|port| port.may_link());
             if !may_link || cx.ports.up_since(port).is_none() {
@@ -297,12 +319,12 @@ impl Probes {
     }
 
     /// Reports links that have timed out.
-    pub(super) fn expire(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+    pub(super) fn expire(&mut self, cx: &Context<'_>, now: Time, out: &mut dyn Out) {
         let age = |link: Link| {
             let usual = if self.unattended.0.contains(&link.from) { ECHO_AGE } else { LINK_AGE };
             self.liveness.lifetime(cx, link, usual)
         };
-        for link in self.neighbours.expire(cx.dpid, cx.now, age) {
+        for link in self.neighbours.expire(cx.dpid, now, age) {
             // No owner would report the other direction.
             let back = self.unattended.0.contains(&link.from).then(|| link.reversed());
             for link in [link].into_iter().chain(back) {
@@ -341,9 +363,9 @@ impl Probes {
     }
 
     /// Returns whether nothing is to be flooded by a port: the cluster may be about to learn that it has a link.
-    pub(super) fn holds_back(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
+    pub(super) fn holds_back(&self, entry: &PortEntry, now: Time) -> bool {
         let port = entry.port.port_no;
-        self.neighbours.is_pending(port, cx.now)
+        self.neighbours.is_pending(port, now)
             || self.echoes.contains_key(&port)
             || self.liveness.is_closed(port)
             || self.refuses(entry)

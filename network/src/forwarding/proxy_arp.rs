@@ -37,11 +37,10 @@ impl Forwarding {
         else {
             return false;
         };
-        let (Some(retag), Some(answered)) = (self.retag(cx, header, port), &mut self.answered)
-        else {
-            return false;
-        };
-        if !answered.is_first(header.from(), request.target, self.now) {
+        let Some(retag) = self.retag(cx, header, port) else { return false };
+        if !self.answers_requests
+            || !self.known.answered.is_first(header.from(), request.target, self.time)
+        {
             return false;
         }
         self.stats.resolved += 1;

@@ -1,20 +1,30 @@
 //! A small table of recently flooded frames: their digests and ingress ports.
 
+use crate::time::Time;
 use foldhash::fast::FixedState;
 use openflow::PortNo;
-use std::hash::BuildHasher;
+use serde::{Deserialize, Serialize, Serializer};
+use std::hash::{BuildHasher, Hash, Hasher};
 use std::time::Duration;
 
 /// Frames of the last [`RECENT`]; in a full bucket a new frame replaces the oldest.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "Newest")]
 pub(super) struct Recent {
-    /// Seeded for each session, so that hosts cannot craft collisions.
-    hash: FixedState,
+    /// The secret of the digests, so that hosts cannot craft collisions.
+    seed: u64,
     /// Each frame has a bucket of slots, by its digest; the number of buckets is a power of two, or zero.
     slots: Vec<[Slot; WAYS]>,
 }
 
-#[derive(Clone, Copy, Debug)]
+/// What the next owner gets of the table.
+#[derive(Deserialize, Serialize)]
+struct Newest {
+    seed: u64,
+    slots: Vec<Slot>,
+}
+
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 struct Slot {
     digest: u64,
     port: PortNo,
@@ -28,6 +38,8 @@ pub(super) const RECENT: Duration = Duration::from_millis(900);
 const FIRST_SLOTS: usize = 64;
 /// A frame that loops comes back within milliseconds: at the highest rate of floods, hardly any is replaced by then.
 const MAX_SLOTS: usize = 4_096;
+/// The frames that the next owner gets. Older ones have returned by then, even at the highest rate of floods.
+const MAX_HANDED: usize = 512;
 /// Slots of a bucket.
 const WAYS: usize = 4;
 const UNUSED: Slot = Slot { digest: 0, port: PortNo(0), at_ms: u64::MAX };
@@ -35,30 +47,30 @@ const UNUSED: Slot = Slot { digest: 0, port: PortNo(0), at_ms: u64::MAX };
 impl Recent {
     /// Returns an empty table; `seed` must be secret from hosts.
     pub(super) fn new(seed: u64) -> Self {
-        Self { hash: FixedState::with_seed(seed), ..Self::default() }
+        Self { seed, ..Self::default() }
     }
 
     /// Returns the digest by which a frame is known here.
     pub(super) fn digest(&self, frame: &[u8]) -> u64 {
-        self.hash.hash_one(frame)
+        FixedState::with_seed(self.seed).hash_one(frame)
     }
 
     /// Returns the port by which a frame first came recently.
-    pub(super) fn find(&self, digest: u64, now: Duration) -> Option<PortNo> {
+    pub(super) fn find(&self, digest: u64, now: Time) -> Option<PortNo> {
         self.find_with_age(digest, now).map(|(port, _)| port)
     }
 
     /// Returns the same, and how long ago that was.
-    pub(super) fn find_with_age(&self, digest: u64, now: Duration) -> Option<(PortNo, Duration)> {
+    pub(super) fn find_with_age(&self, digest: u64, now: Time) -> Option<(PortNo, Duration)> {
         let bucket = self.slots.get(self.bucket(digest))?;
         let is_it = |slot: &&Slot| slot.digest == digest && slot.is_live(now);
         let slot = bucket.iter().find(is_it)?;
-        Some((slot.port, now.saturating_sub(Duration::from_millis(slot.at_ms))))
+        Some((slot.port, now.since(Time::from_millis(slot.at_ms))))
     }
 
     /// Records that a frame arrived on `port`.
-    pub(super) fn note(&mut self, digest: u64, port: PortNo, now: Duration) {
-        let slot = Slot { digest, port, at_ms: now.as_millis() as u64 };
+    pub(super) fn note(&mut self, digest: u64, port: PortNo, now: Time) {
+        let slot = Slot { digest, port, at_ms: now.elapsed().as_millis() as u64 };
         let place = |slots: &Self| {
             let bucket = slots.slots.get(slots.bucket(digest))?;
             let is_free = |slot: &Slot| slot.digest == digest || !slot.is_live(now);
@@ -87,7 +99,7 @@ impl Recent {
         digest as usize & self.slots.len().saturating_sub(1)
     }
 
-    fn grow(&mut self, now: Duration) {
+    fn grow(&mut self, now: Time) {
         let length = (self.slots.len() * 4).max(FIRST_SLOTS / WAYS);
         let before = std::mem::replace(&mut self.slots, vec![[UNUSED; WAYS]; length]);
         for slot in before.into_iter().flatten().filter(|slot| slot.is_live(now)) {
@@ -100,9 +112,36 @@ impl Recent {
     }
 }
 
+impl Serialize for Recent {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut slots = Vec::from_iter(
+            self.slots.iter().flatten().copied().filter(|it| it.at_ms != UNUSED.at_ms),
+        );
+        if let Some(older) = slots.len().checked_sub(MAX_HANDED) {
+            slots.select_nth_unstable_by_key(older, |slot| slot.at_ms);
+            slots.drain(..older);
+        }
+        Newest { seed: self.seed, slots }.serialize(serializer)
+    }
+}
+
+impl From<Newest> for Recent {
+    fn from(Newest { seed, mut slots }: Newest) -> Self {
+        let mut recent = Self::new(seed);
+        slots.sort_unstable_by_key(|slot| slot.at_ms);
+        slots.iter().for_each(|it| recent.note(it.digest, it.port, Time::from_millis(it.at_ms)));
+        recent
+    }
+}
+
+/// A digest leaves the frames out: they are forgotten before a standby could use them.
+impl Hash for Recent {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
 impl Slot {
-    fn is_live(&self, now: Duration) -> bool {
-        let age_ms = (now.as_millis() as u64).checked_sub(self.at_ms);
+    fn is_live(&self, now: Time) -> bool {
+        let age_ms = (now.elapsed().as_millis() as u64).checked_sub(self.at_ms);
         age_ms.is_some_and(|age_ms| age_ms < RECENT.as_millis() as u64)
     }
 }
@@ -111,7 +150,7 @@ impl Slot {
 mod tests {
     use super::*;
 
-    const MS: fn(u64) -> Duration = Duration::from_millis;
+    const MS: fn(u64) -> Time = Time::from_millis;
 
     #[test]
     fn a_frame_is_known_for_a_while_by_where_it_first_came_in() {
@@ -132,7 +171,7 @@ mod tests {
         let digests: Vec<u64> =
             (0..20_000_u32).map(|number| recent.digest(&number.to_be_bytes())).collect();
         for (digest, us) in digests.iter().zip((0..).step_by(50)) {
-            recent.note(*digest, PortNo(1), Duration::from_micros(us));
+            recent.note(*digest, PortNo(1), MS(0) + Duration::from_micros(us));
         }
         assert_eq!(recent.slots.len() * WAYS, MAX_SLOTS);
         let last = &digests[19_800..];

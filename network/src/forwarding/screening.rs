@@ -11,18 +11,20 @@ use crate::discovery::topology::End;
 use crate::packet::ethernet::Header;
 use crate::packet::resolution::ArpMessage;
 use crate::pipeline::Stage;
+use crate::time::Time;
 use crate::{AppEvent, Context, DropReason, GATEWAY_MAC, Out, Station};
 use openflow::{MacAddr, PacketIn, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The screened ports of one switch.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct Screening {
     /// Each with an end that it has lost.
     ports: BTreeMap<PortNo, End>,
     /// Since when hosts of other places have been heard at them.
-    strangers: BTreeMap<(PortNo, Station), Duration>,
+    strangers: BTreeMap<(PortNo, Station), Time>,
 }
 
 const ADMIT_AFTER: Duration = ANNOUNCE_EVERY.saturating_add(Duration::from_secs(1));
@@ -30,16 +32,19 @@ const FORGET_AFTER: Duration = Duration::from_secs(300);
 const MAX_STRANGERS: usize = 4_096;
 
 impl Screening {
-    pub(super) fn of(cx: &Context<'_>) -> Self {
-        Self { ports: cx.topology.screened(cx.dpid).collect(), strangers: BTreeMap::new() }
+    /// Adopts the screened ports of the topology; returns the earlier ones.
+    pub(super) fn follow(&mut self, cx: &Context<'_>) -> BTreeMap<PortNo, End> {
+        let before = std::mem::replace(&mut self.ports, cx.topology.screened(cx.dpid).collect());
+        self.strangers.retain(|(port, _), _| before.get(port) == self.ports.get(port));
+        before
     }
 
-    pub(super) fn expire(&mut self, now: Duration) {
+    pub(super) fn expire(&mut self, now: Time) {
         self.strangers.retain(|_, since| now < *since + FORGET_AFTER);
     }
 
     /// Returns whether the host of another place has been heard at a port for long enough.
-    fn admits(&mut self, stranger: (PortNo, Station), now: Duration) -> bool {
+    fn admits(&mut self, stranger: (PortNo, Station), now: Time) -> bool {
         if self.strangers.len() < MAX_STRANGERS {
             self.strangers.entry(stranger).or_insert(now);
         }
@@ -53,7 +58,7 @@ impl Screening {
 impl Forwarding {
     #[inline(always)]
     pub(super) fn is_screened(&self, port: PortNo) -> bool {
-        let ports = &self.screening.ports;
+        let ports = &self.known.screening.ports;
         !ports.is_empty()
             && ports.contains_key(&port)
             && (self.is_edge(port) || !self.view.is_link(port))
@@ -67,15 +72,15 @@ impl Forwarding {
 
     /// Forgets the hosts of a segment that has just failed, because they may be on either side.
     pub(super) fn follow_screening(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let before = std::mem::replace(&mut self.screening, Screening::of(cx));
-        if before.ports != self.screening.ports {
-            self.probes.announce_anew();
+        let before = self.known.screening.follow(cx);
+        if before != self.known.screening.ports {
+            self.known.probes.announce_anew();
         }
-        for (port, peer) in self.screening.ports.clone() {
-            if before.ports.get(&port) == Some(&peer) {
+        for (port, peer) in self.known.screening.ports.clone() {
+            if before.get(&port) == Some(&peer) {
                 continue;
             }
-            self.probes.forget_neighbour(port, peer);
+            self.known.probes.forget_neighbour(port, peer);
             self.forget_port(port, out);
             // The directory still has the hosts that an earlier change of the links has flushed here.
             let known = cx.directory.into_iter().flat_map(|it| it.at(cx.dpid));
@@ -89,7 +94,7 @@ impl Forwarding {
     /// Sends a beacon by a port whose segment may have returned.
     pub(super) fn probe_if_screened(&mut self, cx: &Context<'_>, port: PortNo, out: &mut dyn Out) {
         if self.is_screened(port) {
-            self.probes.announce_soon(port, self.now);
+            self.known.probes.announce_soon(port, self.time);
             self.announce(cx, out);
         }
     }
@@ -107,15 +112,19 @@ impl Forwarding {
         let known = || cx.directory?.find(sender).map(|it| it.place());
         let place = self.hosts.find(sender).map(|port| (cx.dpid, port)).or_else(known);
         // A dead switch has no owner that forgets the hosts at its end.
-        let lost =
-            self.screening.ports.get(&port).filter(|end| cx.topology.unattended().contains(&end.0));
+        let lost = self
+            .known
+            .screening
+            .ports
+            .get(&port)
+            .filter(|end| cx.topology.unattended().contains(&end.0));
         let is_stranger = place.is_some_and(|it| it != (cx.dpid, port) && Some(&it) != lost);
         let has_returned =
-            self.guard.is_quick_repeat(port, &with_own_tag(header, &packet.data), self.now);
+            self.known.guard.is_quick_repeat(port, &with_own_tag(header, &packet.data), self.time);
         if has_returned
             || header.src == GATEWAY_MAC
             || !self.is_edge(port) && place != Some((cx.dpid, port))
-            || is_stranger && !self.screening.admits((port, sender), self.now)
+            || is_stranger && !self.known.screening.admits((port, sender), self.time)
         {
             self.probe_if_screened(cx, port, out);
             return Err(DropReason::Blocked);
@@ -125,7 +134,7 @@ impl Forwarding {
         }
         // The frame has not passed the later stages, which may lead to a middlebox.
         self.learn(cx, header, port, ArpMessage::parse(header, &packet.data), out);
-        self.pipeline.note_new(cx, sender);
+        self.known.waits.note_new(cx, sender, self.time);
         Err(DropReason::NotSettled)
     }
 }

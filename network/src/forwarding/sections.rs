@@ -27,8 +27,8 @@ pub(super) struct Sections {
 
 /// Sections that addresses are spread over, so that a change compiles few of them.
 const SHARDS: usize = 64;
-/// Sections of every plan: three for rules, five for forwarding, and seven more for services.
-const COUNT: usize = 15 + SHARDS;
+/// Sections of every plan: one for probes, three for rules, five for forwarding, and seven more for services.
+const COUNT: usize = 16 + SHARDS;
 
 impl Sections {
     /// Adds the next section, compiled anew if its inputs have changed.

@@ -5,27 +5,26 @@ use crate::packet::ethernet::Header;
 use crate::packet::ip::{Datagram, group_address};
 use crate::packet::membership::{ALL_HOSTS, Membership, QUERY_INTERVAL_S, query};
 use crate::pipeline::floods::{Listeners, needs_membership};
+use crate::time::Time;
 use crate::{Context, GATEWAY_MAC, Out};
 use openflow::{Action, Message, PacketOut, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
 /// The members of groups and the multicast routers, each with the time at which it expires.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(super) struct Snooping {
-    members: BTreeMap<(u16, IpAddr, PortNo), Duration>,
-    routers: BTreeMap<PortNo, Duration>,
+    members: BTreeMap<(u16, IpAddr, PortNo), Time>,
+    routers: BTreeMap<PortNo, Time>,
     /// Grows when a member or a router comes or goes.
     revision: u64,
     /// For each port and VLAN, how many general queries it has had, and when the next is due.
-    asked: BTreeMap<(PortNo, u16), (u8, Duration)>,
-    /// The VLANs of the network, and the revisions that they were read from.
-    vlans: (Option<(u64, Option<u64>)>, BTreeSet<u16>),
-    /// No general query is sent before this time.
-    quiet_until: Duration,
+    asked: BTreeMap<(PortNo, u16), (u8, Time)>,
+
     /// Until when a member may expire that has announced its leaving.
-    busy_until: Duration,
+    busy_until: Time,
 }
 
 /// Two queries may be lost (RFC 3376 §8.4).
@@ -46,13 +45,8 @@ impl Snooping {
         self.revision
     }
 
-    pub(super) fn is_calm(&self, now: Duration) -> bool {
+    pub(super) fn is_calm(&self, now: Time) -> bool {
         now > self.busy_until
-    }
-
-    /// Postpones the first queries: after a planned hand-over no report is missing.
-    pub(super) fn be_quiet_until(&mut self, time: Duration) {
-        self.quiet_until = time;
     }
 
     /// Has all hosts asked again: the switch may have restarted.
@@ -61,7 +55,7 @@ impl Snooping {
     }
 
     /// Takes over what an earlier owner has installed.
-    pub(super) fn adopt(&mut self, listeners: Listeners, now: Duration) {
+    pub(super) fn adopt(&mut self, listeners: Listeners, now: Time) {
         for ((vlan, group), ports) in listeners.members {
             for port in ports {
                 self.members.entry((vlan, group, port)).or_insert(now + LIFETIME);
@@ -92,11 +86,11 @@ impl Snooping {
         self.retain(|at, _| at != port);
     }
 
-    pub(super) fn expire(&mut self, now: Duration) {
+    pub(super) fn expire(&mut self, now: Time) {
         self.retain(|_, expires_at| now < expires_at);
     }
 
-    fn retain(&mut self, stays: impl Fn(PortNo, Duration) -> bool) {
+    fn retain(&mut self, stays: impl Fn(PortNo, Time) -> bool) {
         let before = self.members.len() + self.routers.len();
         self.members.retain(|(.., port), expires_at| stays(*port, *expires_at));
         self.routers.retain(|port, expires_at| stays(*port, *expires_at));
@@ -122,7 +116,7 @@ impl Forwarding {
             Some((_, group)) => {
                 group.members.get(&cx.dpid).is_some_and(|ports| ports.contains(&port))
             }
-            None => self.snooping.wants(port, vlan, packet),
+            None => self.known.snooping.wants(port, vlan, packet),
         }
     }
 
@@ -136,14 +130,15 @@ impl Forwarding {
         out: &mut dyn Out,
     ) {
         let Some(packet) = Datagram::of(header, frame) else { return };
-        let (now, vlan, is_edge) = (self.now, header.vlan, !self.view.is_link(port));
+        let (now, vlan, is_edge) = (self.time, header.vlan, !self.view.is_link(port));
         match Membership::parse(&packet) {
             Some(Membership::Query | Membership::Router) => {
                 let is_new =
-                    is_edge && self.snooping.routers.insert(port, now + LIFETIME).is_none();
-                self.snooping.revision += u64::from(is_new);
+                    is_edge && self.known.snooping.routers.insert(port, now + LIFETIME).is_none();
+                self.known.snooping.revision += u64::from(is_new);
                 let group = packet.destination;
                 let members = self
+                    .known
                     .snooping
                     .members
                     .range((vlan, group, PortNo(0))..=(vlan, group, PortNo::ANY));
@@ -156,7 +151,7 @@ impl Forwarding {
                 for (group, joins) in
                     groups.into_iter().filter(|(group, _)| needs_membership(*group))
                 {
-                    let all = &mut self.snooping;
+                    let all = &mut self.known.snooping;
                     let has_room = all.members.len() < MAX_MEMBERS;
                     match all.members.get_mut(&(vlan, group, port)) {
                         Some(expires_at) if joins => *expires_at = now + LIFETIME,
@@ -179,24 +174,20 @@ impl Forwarding {
 
     /// Sends the general queries that are due: by each edge port, in each of its VLANs.
     pub(super) fn query_members(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        if self.now < self.snooping.quiet_until {
-            return;
-        }
         let revisions = Some((cx.setup.revision, cx.directory.map(|it| it.revision())));
-        if self.snooping.vlans.0 != revisions {
-            self.snooping.vlans = (revisions, Self::known_vlans(cx));
+        if self.queried_vlans.0 != revisions {
+            self.queried_vlans = (revisions, Self::known_vlans(cx));
         }
         let ports = self.host_ports(cx).into_iter().filter(|port| !self.view.is_link(*port));
-        let all =
-            ports.flat_map(|port| self.snooping.vlans.1.iter().map(move |vlan| (port, *vlan)));
+        let all = ports.flat_map(|port| self.queried_vlans.1.iter().map(move |vlan| (port, *vlan)));
         let is_due = |it: &(PortNo, u16)| {
             cx.wired_vlans().leave(it.0, it.1).is_some()
-                && self.snooping.asked.get(it).is_none_or(|it| it.1 <= self.now)
+                && self.known.snooping.asked.get(it).is_none_or(|it| it.1 <= self.time)
         };
         for (port, vlan) in Vec::from_iter(all.filter(is_due).take(MAX_QUERIES)) {
-            let (count, due) = self.snooping.asked.entry((port, vlan)).or_default();
+            let (count, due) = self.known.snooping.asked.entry((port, vlan)).or_default();
             *count = count.saturating_add(1);
-            *due = self.now
+            *due = self.time
                 + if *count < FIRST_QUERIES.0 {
                     FIRST_QUERIES.1
                 } else {

@@ -53,14 +53,14 @@ impl Forwarding {
         } else if !is_copy
             && may_be_double
             && self.view.is_link(in_port)
-            && self.guard.has_passed(in_port, &packet.data, self.now)
+            && self.has_passed(cx, in_port, &packet.data)
         {
             return Err(DropReason::Returned);
         }
         if header.src != GATEWAY_MAC {
             let learnt = self.learn(cx, header, in_port, arp, out);
             if is_switched && matches!(learnt, Learnt::New | Learnt::Moved(_)) {
-                self.pipeline.note_new(cx, header.from());
+                self.known.waits.note_new(cx, header.from(), self.time);
             }
         }
         if is_switched {
@@ -113,7 +113,13 @@ impl Forwarding {
             let index = Tallies::of(&cx.setup.policy, cx.dpid)?.named_in(&packet.fields)?;
             let rule = cx.setup.policy.list_of(cx.dpid)?.list.rules.get(index)?;
             let new = || TokenBucket::new(LOGS_PER_SECOND, LOGS_PER_SECOND);
-            self.denials.entry(index).or_insert_with(new).spend(self.now).then_some(())?;
+            self.known
+                .limits
+                .denials
+                .entry(index)
+                .or_insert_with(new)
+                .spend(self.time.elapsed())
+                .then_some(())?;
             let headers =
                 headers_of(&packet.data)?.without(&[key::ETH_DST.id(), key::VLAN_VID.id()]);
             let headers = packet
@@ -168,11 +174,11 @@ impl Forwarding {
         let (local, known) = (self.hosts.find(sender), cx.directory.and_then(|it| it.find(sender)));
         let was_at = local.map(|port| (cx.dpid, port)).or(known.map(|it| it.place()));
         if self.is_edge(in_port) && was_at.is_some_and(|place| place != (cx.dpid, in_port)) {
-            self.pipeline.note_move(sender, self.now);
+            self.known.waits.note_move(sender, self.time);
         }
-        let has_moved = self.pipeline.has_moved(sender, self.now);
-        let circulates = has_moved && self.guard.is_repeat(in_port, &frame, self.now);
-        if !circulates && self.guard.may_flood(cx.dpid, in_port, &frame, self.now) {
+        let has_moved = self.known.waits.has_moved(sender, self.time);
+        let circulates = has_moved && self.known.guard.is_repeat(in_port, &frame, self.time);
+        if !circulates && self.known.guard.may_flood(cx.dpid, in_port, &frame, self.time) {
             return Ok(());
         }
         if has_moved && local == Some(in_port) {

@@ -1,14 +1,13 @@
 //! The VLAN of a frame inside of the network, and its tag behind each port.
 
 use super::Forwarding;
-use super::flows::{HARD_TIMEOUT_S, delete_flows_from};
+
 use crate::hosts::table::Host;
 use crate::packet::ethernet::Header;
 use crate::policy::vlans::retag;
 use crate::{AppEvent, Context, Out, Station};
 use openflow::{Action, Actions, PortNo};
 use std::borrow::Cow;
-use std::time::Duration;
 
 impl Forwarding {
     /// Returns a frame's VLAN; `None` if the ingress port rejects it.
@@ -38,15 +37,8 @@ impl Forwarding {
         cx.wired_vlans().leave(port, header.vlan).map(|tag| retag(header.tag, tag))
     }
 
-    /// Deletes what an earlier owner may have left of earlier VLANs: it may have handed the switch over before it saw the change.
-    pub(super) fn forget_earlier_vlans(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let changed_at = cx.setup.vlans_changed_at;
-        let is_recent =
-            changed_at.is_some_and(|at| self.now < at + Duration::from_secs(HARD_TIMEOUT_S.into()));
-        if std::mem::replace(&mut self.vlans_followed, changed_at) != changed_at && is_recent {
-            // An empty match would delete the table-miss flow too.
-            cx.ports.iter().for_each(|it| delete_flows_from(it.port.port_no, out));
-        }
+    /// Forgets the inherited hosts whose ports are not in their VLANs any more.
+    pub(super) fn forget_other_vlans(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let stations = match cx.vlans.is_empty() {
             true => Vec::new(),
             false => self.hosts.forget_if(|station, host| is_outside(cx, station, host)),
@@ -83,10 +75,10 @@ impl Forwarding {
     /// Adopts new VLAN settings, and forgets the hosts behind changed ports.
     pub(super) fn follow_vlans(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let before = std::mem::replace(&mut self.vlans, cx.vlans.clone());
-        self.vlans_followed = cx.setup.vlans_changed_at;
+        self.known.flows.vlans = cx.vlans.digest();
         let outside = self.hosts.iter().filter(|(station, host)| is_outside(cx, *station, host));
         for port in &before.differing(cx.vlans) | &outside.map(|(_, host)| host.port).collect() {
-            self.snooping.forget_port(port);
+            self.known.snooping.forget_port(port);
             let stations = self.forget_port(port, out);
             if !stations.is_empty() {
                 out.tell(AppEvent::Unplugged(stations));

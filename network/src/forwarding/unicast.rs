@@ -21,10 +21,18 @@ impl Forwarding {
     /// The neighbour sent the frame here or flooded it: one of the two switches has the old topology.
     #[inline(always)]
     pub(super) fn forget_if_misled(&mut self, receiver: Station, in_port: PortNo) {
-        let is_changing = self.flush.is_some() && !self.view.has_paths;
+        let is_changing = self.known.flows.flush.is_some() && !self.view.has_paths;
         if is_changing && self.view.is_link(in_port) && self.hosts.find(receiver) == Some(in_port) {
             self.hosts.forget(receiver);
         }
+    }
+
+    /// Records a frame that leaves without a flow, and returns whether a copy has passed before.
+    pub(super) fn has_passed(&mut self, cx: &Context<'_>, in_port: PortNo, frame: &[u8]) -> bool {
+        // Other nodes may still have a topology with a loop.
+        let has_loops =
+            cx.topology.has_spares() || self.time < self.known.flows.paths_changed_at + CONVERGENCE;
+        self.known.guard.has_passed(in_port, frame, has_loops, self.time)
     }
 
     /// Returns the route of a frame that arrived on `in_port`.

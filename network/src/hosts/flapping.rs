@@ -3,13 +3,15 @@
 //! A host that moves appears at its new port once. If it appears there repeatedly, it was elsewhere in between.
 
 use crate::Station;
+use crate::time::Time;
 use openflow::{Dpid, PortNo};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
 /// An address that flaps between two ports.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct MacFlap {
     /// The address, in its VLAN.
     pub station: Station,
@@ -20,12 +22,12 @@ pub struct MacFlap {
 }
 
 /// Addresses that recently moved to a port of one switch.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Deserialize, Hash, Serialize)]
 pub(crate) struct FlapDetector(BTreeMap<Station, Moves>);
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Deserialize, Hash, Serialize)]
 struct Moves {
-    last: Duration,
+    last: Time,
     times: u32,
     flap: Option<MacFlap>,
 }
@@ -40,7 +42,7 @@ const MAX_WATCHED: usize = 1_024;
 
 impl FlapDetector {
     /// Records a move; returns whether the address has just started flapping.
-    pub(crate) fn note(&mut self, seen: MacFlap, now: Duration) -> bool {
+    pub(crate) fn note(&mut self, seen: MacFlap, now: Time) -> bool {
         if self.0.len() >= MAX_WATCHED && !self.0.contains_key(&seen.station) {
             return false;
         }
@@ -57,11 +59,9 @@ impl FlapDetector {
         is_new
     }
 
-    /// Forgets stable addresses; returns whether one of them was flapping.
-    pub(crate) fn expire(&mut self, now: Duration) -> bool {
-        let before = self.flapping().count();
+    /// Forgets stable addresses.
+    pub(crate) fn expire(&mut self, now: Time) {
         self.0.retain(|_, entry| now < entry.last + STABLE_AFTER);
-        self.flapping().count() < before
     }
 
     /// Returns the flapping addresses.
@@ -100,27 +100,30 @@ mod tests {
 
     #[test]
     fn a_flapping_address_is_reported_once_until_it_is_stable() {
-        let (mut moves, at) = (FlapDetector::default(), Duration::from_secs);
+        let (mut moves, at) =
+            (FlapDetector::default(), |seconds: u64| Time::from_millis(1_000 * seconds));
         let told = (0..100).filter(|&second| moves.note(flap(1), at(second)));
         assert_eq!(told.collect::<Vec<_>>(), [3]);
-        assert!(!moves.expire(at(99 + 59)));
+        moves.expire(at(99 + 59));
         assert_eq!(moves.flapping().collect::<Vec<_>>(), [flap(1)]);
-        assert!(moves.expire(at(99 + 60)));
+        moves.expire(at(99 + 60));
         assert_eq!(moves.flapping().count(), 0);
     }
 
     #[test]
     fn occasional_moves_are_not_flapping() {
-        let (mut moves, at) = (FlapDetector::default(), Duration::from_secs);
+        let (mut moves, at) =
+            (FlapDetector::default(), |seconds: u64| Time::from_millis(1_000 * seconds));
         assert!((0..100).all(|time| !moves.note(flap(1), at(11 * time))));
     }
 
     #[test]
     fn fake_addresses_are_bounded_and_forgotten() {
-        let (mut moves, at) = (FlapDetector::default(), Duration::from_secs);
+        let (mut moves, at) =
+            (FlapDetector::default(), |seconds: u64| Time::from_millis(1_000 * seconds));
         (0..2_000).for_each(|number| assert!(!moves.note(flap(number), at(0))));
         assert_eq!(moves.0.len(), MAX_WATCHED);
-        assert!(!moves.expire(STABLE_AFTER));
+        moves.expire(at(0) + STABLE_AFTER);
         assert!(moves.0.is_empty());
     }
 }

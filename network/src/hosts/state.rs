@@ -1,12 +1,10 @@
-//! What a switch's owner hands over to the next: addresses, and that the ports have been probed.
+//! The addresses that a switch's owner hands over to the next. All else that it knows follows them in the same bytes.
 //!
 //! ```text
 //! version 2 | postcard: settled, topology, then VLAN,  address 6, port, age in seconds for each host
 //! ```
 //!
 //! Changes since an earlier state have the same form, with the port `ANY` for a host that is gone.
-//!
-//! Links are not handed over: every node knows them, and the new owner gives each a full lifetime.
 
 use super::table::{Host, Hosts, MAX_HOSTS};
 use crate::Station;
@@ -29,7 +27,7 @@ pub(crate) struct State {
 /// The body, as it is written.
 #[derive(Deserialize, Serialize)]
 #[serde(rename = "State")]
-struct Body {
+pub(crate) struct Body {
     settled: bool,
     topology: u64,
     hosts: Vec<(u16, MacAddr, PortNo, u16)>,
@@ -44,8 +42,8 @@ pub enum ImportError {
     /// Its version is unknown.
     #[error("the application state has version {0}; versions up to {NEWEST} are known")]
     Version(u8),
-    /// It is longer than any owner would write.
-    #[error("the application state has {0} bytes; the limit is {MAX_BYTES}")]
+    /// It has more hosts than any owner would write.
+    #[error("the application state has {0} hosts; the limit is {MAX_HOSTS}")]
     TooLong(usize),
     /// It does not match its version's format.
     #[error("the application state is malformed")]
@@ -55,10 +53,6 @@ pub enum ImportError {
 /// Release 0.6 writes this number for a state without hosts, before its first event at a switch.
 const FIRST: u8 = 1;
 const NEWEST: u8 = 2;
-/// At most two bytes of VLAN, six of address, five of port and three of age.
-const MAX_HOST_BYTES: usize = 16;
-/// One message between nodes holds that much: state is never taken over in pieces.
-const MAX_BYTES: usize = 16 + MAX_HOSTS * MAX_HOST_BYTES;
 
 impl State {
     /// Returns the state as of `now`.
@@ -78,17 +72,18 @@ impl State {
         postcard::to_extend(&body, vec![NEWEST]).unwrap_or_default()
     }
 
-    pub(crate) fn read(bytes: &[u8]) -> Result<Self, ImportError> {
+    /// Returns the state, and the bytes that follow it.
+    pub(crate) fn read(bytes: &[u8]) -> Result<(Self, &[u8]), ImportError> {
         let (&version, body) = bytes.split_first().ok_or(ImportError::Empty)?;
         if !(FIRST..=NEWEST).contains(&version) {
             return Err(ImportError::Version(version));
         }
-        if bytes.len() > MAX_BYTES {
-            return Err(ImportError::TooLong(bytes.len()));
+        let (Body { settled, topology, hosts }, rest) = postcard::take_from_bytes(body)?;
+        if hosts.len() > MAX_HOSTS {
+            return Err(ImportError::TooLong(hosts.len()));
         }
-        let Body { settled, topology, hosts } = postcard::from_bytes(body)?;
         let host = |(vlan, address, port, age_s)| (Station { vlan, address }, port, age_s);
-        Ok(Self { settled, topology, hosts: hosts.into_iter().map(host).collect() })
+        Ok((Self { settled, topology, hosts: hosts.into_iter().map(host).collect() }, rest))
     }
 
     /// Returns the same state with only the hosts that are new, have moved, were heard again, or are gone since `copy`.
@@ -116,11 +111,15 @@ impl State {
         self.hosts.iter().map(|&(station, port, age_s)| (station, (port, age_s))).collect()
     }
 
-    /// Returns the hosts as of `now`.
-    pub(crate) fn hosts(&self, now: Duration) -> impl Iterator<Item = (Station, Host)> {
+    /// Returns the hosts as of `now`. None has come or moved since `came`.
+    pub(crate) fn hosts(
+        &self,
+        now: Duration,
+        came: Duration,
+    ) -> impl Iterator<Item = (Station, Host)> {
         self.hosts.iter().map(move |&(station, port, age_s)| {
             let seen = now.saturating_sub(Duration::from_secs(age_s.into()));
-            (station, Host::new(port, seen))
+            (station, Host::inherited(port, seen, came))
         })
     }
 }
@@ -139,11 +138,9 @@ mod tests {
         };
         let copy = state(&[(1, 1, 5), (2, 1, 5), (3, 1, 5), (4, 1, 5)]);
         let now = state(&[(1, 1, 5), (2, 2, 5), (3, 1, 0), (5, 1, 0)]);
-        let changes = State::read(&now.clone().changes_since(&copy).write()).unwrap();
+        let changes = State::read(&now.clone().changes_since(&copy).write()).unwrap().0;
         assert_eq!((changes.hosts.len(), copy.with_changes(changes)), (4, now));
     }
-    use formats::Formats;
-    use std::path::Path;
 
     fn full() -> State {
         let mut hosts = Hosts::default();
@@ -155,25 +152,15 @@ mod tests {
         State::new(true, u64::MAX, &hosts, Duration::MAX)
     }
 
-    /// The format has not changed since this cluster level.
-    const LEVEL: u32 = 6;
-
     #[test]
-    fn formats() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("formats");
-        Formats::default().with::<Body>("state with VLANs").check(&folder, LEVEL);
-    }
-
-    #[test]
-    fn the_longest_state_fits_its_bound_and_survives() {
+    fn the_longest_state_survives() {
         let mut state = full();
         let bytes = state.write();
-        assert!(bytes.len() <= MAX_BYTES, "{}", bytes.len());
-        let mut read = State::read(&bytes).expect("it was just written");
+
+        let (mut read, _) = State::read(&bytes).expect("it was just written");
         state.hosts.sort_unstable();
         read.hosts.sort_unstable();
         assert!(read == state);
-        assert!(full().write().len() > MAX_BYTES - 32, "the bound is not too high");
     }
 
     #[test]
@@ -183,7 +170,7 @@ mod tests {
         let mut hosts = Hosts::default();
         hosts.learn(station, PortNo(1), at(1_000));
         let state = State::new(true, 0, &hosts, at(1_030));
-        let told: Vec<_> = state.hosts(at(50)).collect();
+        let told: Vec<_> = state.hosts(at(50), at(50)).collect();
         assert_eq!(told, [(station, Host::new(PortNo(1), at(20)))]);
     }
 
@@ -191,8 +178,9 @@ mod tests {
     fn what_cannot_be_read_is_refused() {
         assert!(matches!(State::read(&[]), Err(ImportError::Empty)));
         assert!(matches!(State::read(&[9]), Err(ImportError::Version(9))));
-        let long = vec![NEWEST; MAX_BYTES + 1];
-        assert!(matches!(State::read(&long), Err(ImportError::TooLong(_))));
+        let mut long = full();
+        long.hosts.push(long.hosts[0]);
+        assert!(matches!(State::read(&long.write()), Err(ImportError::TooLong(_))));
 
         let bytes = full().write();
         for len in 1..100 {

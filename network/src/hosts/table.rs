@@ -35,6 +35,11 @@ impl Host {
         Self { port, seen_s: whole_seconds(now), since_cs: whole_hundredths(now) }
     }
 
+    /// Returns a host that was last `seen` at that time, and has been there at least since it `came`.
+    pub(crate) fn inherited(port: PortNo, seen: Duration, came: Duration) -> Self {
+        Self { since_cs: whole_hundredths(seen.min(came)), ..Self::new(port, seen) }
+    }
+
     /// Returns how long it has been there.
     pub(crate) fn stay(&self, now: Duration) -> Duration {
         now.saturating_sub(Duration::from_millis(u64::from(self.since_cs) * 10))

@@ -14,6 +14,7 @@ use super::ip::{Datagram, ICMPV6, Outgoing, ethertype, group_address, octets};
 use super::membership::ALL_HOSTS;
 use ipnet::IpNet;
 use openflow::MacAddr;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -29,7 +30,7 @@ pub(crate) struct ArpMessage {
 }
 
 /// A request for the Ethernet address of `target`.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub(crate) struct Request {
     pub(crate) target: IpAddr,
     requester: IpAddr,

@@ -1,7 +1,7 @@
 //! Baton's fixed pipeline on Open vSwitch: pure functions that compile the policy and the state of a switch to flows.
 //!
 //! ```text
-//!  classify   table 0: bonds, middleboxes; Vlan, Mark, Locate          `ports`, `tracking`
+//!  classify   table 0: probes, bonds, middleboxes; Vlan, Mark, Locate  `probes`, `ports`, `tracking`
 //!  track      Track                                                    `tracking`
 //!  filter     Select, Rules; Replies, Doubt                            `rules`, `replies`
 //!  translate  Translate .. Backend, then the rules again               `services::addresses`
@@ -27,6 +27,7 @@ mod inner;
 pub(crate) mod numbered;
 mod placement;
 pub(crate) mod ports;
+pub(crate) mod probes;
 pub(crate) mod registers;
 pub(crate) mod replies;
 mod routers;
@@ -80,6 +81,7 @@ pub(crate) const FLOOD_METER: (MeterId, u32) = (meters::FLOODS, 20_000);
 pub(crate) const METERS: [(MeterId, u32); 2] = [COPY_METER, FLOOD_METER];
 /// Priorities of table 0 that come before the rules.
 const RELAYED: u16 = layout::priorities::FIRST.first;
+const PROBES: u16 = RELAYED;
 const BONDED: u16 = RELAYED + 1;
 const FROM_BOX: u16 = RELAYED + 3;
 const ECHOES: u16 = layout::priorities::FIRST.last;

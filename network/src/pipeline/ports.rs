@@ -1,9 +1,9 @@
 //! The stages that depend on a switch's ports: what comes in by each, and what leaves by it.
 
 use super::registers::{self, ARGUMENT, Flag, set_flag, set_forwarding_flags, set_vlan};
-use super::{BONDED, ECHOES, Flows, Layout, Section, Stage, nicira, resubmit, short};
+use super::{BONDED, Flows, Layout, Section, Stage, nicira, resubmit, short};
 use crate::declared::Setup;
-use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST, source_address};
+use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST};
 use crate::packet::ethernet::{EXPERIMENTAL, LLDP};
 use crate::packet::ethernet::{IPV4, IPV6};
 use crate::packet::ip::PIM;
@@ -12,7 +12,7 @@ use crate::policy::rules::parse::in_vlan;
 use crate::policy::rules::selector::control_packets;
 use crate::{GATEWAY_MAC, PortVlans, Vlans};
 use openflow::nicira::Bundle;
-use openflow::{Action, Dpid, MacAddr, NiciraAction, PortNo, TableId, key};
+use openflow::{Action, MacAddr, NiciraAction, PortNo, TableId, key};
 use std::collections::BTreeSet;
 
 /// What a port that is up does.
@@ -95,18 +95,12 @@ impl Role {
 }
 
 /// Returns the flows of the ports, the flows that never change, and the entry of switched forwarding.
-pub(crate) fn compile(
-    at: Layout,
-    setup: &Setup,
-    dpid: Dpid,
-    roles: &[Role],
-    vlans: &Vlans,
-) -> Section {
+pub(crate) fn compile(at: Layout, setup: &Setup, roles: &[Role], vlans: &Vlans) -> Section {
     let mut flows = Flows::default();
     add_reserved(at, &mut flows);
     for role in roles {
         if role.is_link {
-            add_echoes(at, dpid, role, &mut flows);
+            add_link(at, role, &mut flows);
         }
         if role.receives {
             add_ingress(at, role, vlans, &mut flows);
@@ -137,15 +131,11 @@ pub(crate) fn compile(
     flows.finish()
 }
 
-/// Adds the flows that return a neighbour's echo requests. Those in table 0 come before users' flows, and say which port has answered.
-fn add_echoes(at: Layout, dpid: Dpid, role: &Role, flows: &mut Flows) {
-    let [requests, replies] = [ECHO_REQUEST, ECHO_REPLY]
-        .map(|to| role.frames().with(key::ETH_TYPE, EXPERIMENTAL).with(key::ETH_DST, to));
+/// Adds the flow by which a new owner knows a link. The flows of [`probes`](super::probes) take its frames first.
+fn add_link(at: Layout, role: &Role, flows: &mut Flows) {
+    let requests = role.frames().with(key::ETH_TYPE, EXPERIMENTAL).with(key::ETH_DST, ECHO_REQUEST);
     let echo = [Action::set_field(key::ETH_DST, ECHO_REPLY), Action::output(PortNo::IN_PORT)];
-    flows.add(at.flow(Stage::Port, ECHO, &requests, echo.clone()));
-    let sign = Action::set_field(key::ETH_SRC, source_address(dpid, role.port));
-    flows.add(at.flow(Stage::Entry, ECHOES, &requests, [sign].into_iter().chain(echo)));
-    flows.add(at.flow(Stage::Entry, ECHOES, &replies, [Action::output(PortNo::CONTROLLER)]));
+    flows.add(at.flow(Stage::Port, ECHO, &requests, echo));
 }
 
 fn add_reserved(at: Layout, flows: &mut Flows) {

@@ -14,6 +14,7 @@ use crate::policy::gateways::GATEWAY_LINK_LOCAL;
 use crate::{Directory, GATEWAY_MAC, Station};
 use ipnet::IpNet;
 use openflow::{Action, Dpid, MacAddr, NiciraAction, PortNo, key, nxm};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -28,13 +29,22 @@ const FOR_GATEWAY: u16 = 300;
 const LINK_LOCAL: IpNet =
     IpNet::new_assert(IpAddr::V6(Ipv6Addr::new(0xfe80, 0, 0, 0, 0, 0, 0, 0)), 10);
 
-/// Returns the gateway's flows. `proven` has the longest packets that probes have shown to reach some networks.
+/// What probes have shown of the way to a host or a network.
+#[derive(Clone, Copy, Debug, Deserialize, Hash, Serialize)]
+pub(crate) struct Mtu {
+    /// The longest packet that is known to arrive.
+    pub(crate) longest: u16,
+    /// Whether a longer one was lost.
+    pub(crate) is_limit: bool,
+}
+
+/// Returns the gateway's flows.
 pub(crate) fn compile(
     at: Layout,
     (dpid, setup): (Dpid, &Setup),
     directory: &Directory,
     cut_off: &BTreeSet<Dpid>,
-    proven: &[(IpNet, u16)],
+    proven: &[(IpNet, Mtu)],
 ) -> Section {
     let policy = &*setup.policy;
     let (mut flows, routing) = (Flows::default(), &policy.routing);
@@ -54,7 +64,16 @@ pub(crate) fn compile(
     if setup.probes_mtus() {
         let others = routing.networks().filter(|_| !proven.is_empty());
         let others = others.map(|(network, ..)| (network, USUAL_MTU));
-        add_sizes(at, proven.iter().copied().chain(others), USUAL_MTU, &mut flows);
+        add_sizes(
+            at,
+            proven.iter().map(|(to, mtu)| (*to, mtu.longest)).chain(others),
+            USUAL_MTU,
+            &mut flows,
+        );
+        // Open vSwitch in user space drops the frames that follow too long a frame, so it must not send one.
+        for (to, _) in proven.iter().filter(|(_, mtu)| mtu.is_limit) {
+            flows.add(ask(TOO_BIG, Cube::to(*to).and(&large)));
+        }
         let large = large.with(key::ETH_DST, GATEWAY_MAC);
         flows.add(at.flow(Stage::Copy, 1, &large, [at.ask_controller()]));
         for address in probe_addresses(dpid) {

@@ -1,9 +1,10 @@
 //! A token bucket.
 
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// Allows a rate on average, and a burst at once.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Hash, Serialize)]
 pub struct TokenBucket {
     per_second: u32,
     burst: u32,

@@ -191,10 +191,10 @@ fn a_new_owner_without_state_adopts_the_hosts_of_the_directory() {
     assert_eq!(seen(&successor.tick()), []);
     assert_eq!(answered(&successor.send(1, host(1), host(7))), [2]);
     // The new owner reports what the last one could not.
-    let state = successor.app.export();
+    let state = successor.export();
     let mut next = Bench { app: Forwarding::new(0), ..successor };
     next.directory = Some(Directory::default());
-    next.app.import(&state).expect("it was just exported");
+    next.import(&state);
     let mut told = seen(&next.tick());
     told.sort_unstable();
     assert_eq!(told, [(1, 1), (7, 2)]);

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST, source_address};
-use openflow::{MultipartReply, MultipartReplyBody, PortStats, Xid};
+use openflow::{MultipartReply, MultipartReplyBody, Xid};
 use std::sync::Arc;
 
 /// What the cable and the switch do with an echo request, and with a request for the counter.
@@ -16,23 +16,6 @@ struct Cable {
 const SOUND: Cable = Cable { echoes: true, counts_packets: true, replies: true };
 const DEAD: Cable = Cable { echoes: false, counts_packets: false, replies: true };
 const TICK: Duration = Duration::from_millis(100);
-
-fn counters(rx_packets: u64) -> PortStats {
-    PortStats {
-        port_no: PortNo(1),
-        duration_sec: 0,
-        duration_nsec: 0,
-        rx_packets,
-        tx_packets: 0,
-        rx_bytes: 0,
-        tx_bytes: 0,
-        rx_dropped: 0,
-        tx_dropped: 0,
-        rx_errors: 0,
-        tx_errors: 0,
-        properties: Vec::new(),
-    }
-}
 
 fn incoming() -> Link {
     link(2, 7, SELF, 1)
@@ -92,30 +75,6 @@ fn answer(bench: &mut Bench, cable: Cable, commands: &[Command]) {
     }
 }
 
-/// Lets the switch stay with each of three nodes for `term`, for 20 s; returns when this node suspected the cable.
-fn suspicion_while_moving(cable: Cable, term: Duration) -> Option<Duration> {
-    let mut bench = owner(&[]);
-    let began = bench.now;
-    while bench.now < began + Duration::from_secs(20) {
-        let state = bench.app.export();
-        bench.app.disowned();
-        bench.pass(2 * term);
-        // As after a lost race.
-        bench.app.disowned();
-        bench.app.import(&state).unwrap();
-        let commands = bench.call(|app, cx, out| app.advance(cx, out));
-        answer(&mut bench, cable, &commands);
-        let ticks = term.div_duration_f64(TICK) as u32;
-        if commands.contains(&Command::Tell(AppEvent::LinkSuspected(incoming())))
-            || suspicion(&mut bench, cable, ticks).is_some()
-        {
-            return Some(bench.now - began);
-        }
-        bench.pass(term - ticks * TICK);
-    }
-    None
-}
-
 #[test]
 fn a_silent_cable_is_suspected_after_a_second_and_fails_five_seconds_later() {
     let mut bench = owner(&[]);
@@ -153,43 +112,6 @@ fn a_port_that_is_no_longer_live_makes_its_cable_suspected_at_once() {
 }
 
 #[test]
-fn short_terms_add_up() {
-    let mut bench = owner(&[]);
-    assert!((0..3).any(|_| {
-        bench.app.disowned();
-        suspicion(&mut bench, DEAD, 7).is_some()
-    }));
-}
-
-#[test]
-fn a_switch_that_keeps_moving_loses_its_dead_cable_and_no_other() {
-    for term in [10, 50, 110, 210, 310, 510].map(Duration::from_millis) {
-        let time = suspicion_while_moving(DEAD, term);
-        assert!(time.is_some_and(|it| it < Duration::from_secs(5)), "{time:?} with {term:?}");
-        for cable in [SOUND, Cable { echoes: false, ..SOUND }] {
-            assert_eq!(suspicion_while_moving(cable, term), None, "{term:?}");
-        }
-    }
-}
-
-#[test]
-fn a_term_begins_with_an_echo_request_only_after_a_short_one() {
-    for (ticks, is_expected) in [(0, true), (2, false)] {
-        let mut bench = owner(&[]);
-        let mut begin = |ticks| {
-            let state = bench.app.export();
-            bench.app.disowned();
-            bench.pass(20 * TICK);
-            bench.app.import(&state).unwrap();
-            let commands = bench.call(|app, cx, out| app.advance(cx, out));
-            failure(&mut bench, SOUND, ticks);
-            commands.iter().any(|it| matches!(it, Command::Send(Message::PacketOut(_))))
-        };
-        assert_eq!([begin(ticks), begin(0)], [false, is_expected]);
-    }
-}
-
-#[test]
 fn the_hosts_of_a_segment_do_not_hide_its_failure() {
     let mut bench = owner(&[]);
     bench.topology = Topology::with_segments([], [incoming(), incoming().reversed()])
@@ -212,9 +134,8 @@ fn a_flood_that_returns_to_a_failed_segment_is_not_flooded_again() {
 }
 
 #[test]
-fn a_cable_that_brings_only_echoes_is_suspected_and_does_not_fail() {
-    assert!(suspicion(&mut owner(&[]), SOUND, 100).is_some());
-    assert_eq!(failure(&mut owner(&[]), SOUND, 300), None);
+fn a_cable_that_brings_only_echoes_works() {
+    assert_eq!(suspicion(&mut owner(&[]), SOUND, 300), None);
 }
 
 #[test]
@@ -225,12 +146,16 @@ fn a_link_ages_only_while_its_switch_answers() {
 }
 
 #[test]
-fn the_timeout_slows_the_verdict_or_turns_it_off() {
+fn the_timeout_slows_the_verdict_and_without_echoes_the_same_verdicts_come_later() {
     let verdicts = [5, 0].map(|seconds| {
         let app = Forwarding::new(0).with_link_timeout(Duration::from_secs(seconds));
-        suspicion(&mut Bench { app, ..owner(&[]) }, DEAD, 300)
+        let mut bench = Bench { app, ..owner(&[]) };
+        [suspicion(&mut bench, DEAD, 300), failure(&mut bench, DEAD, 300)]
     });
-    assert!(matches!(verdicts, [Some(50..=55), None]), "{verdicts:?}");
+    assert!(
+        matches!(verdicts, [[Some(50..=55), Some(50)], [Some(70..=80), Some(50)]]),
+        "{verdicts:?}"
+    );
 }
 
 #[test]

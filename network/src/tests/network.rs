@@ -547,7 +547,7 @@ impl Network {
     pub(super) fn migrate(&mut self, dpid: u64) {
         let switch = self.switches.get_mut(&dpid).expect("the switch exists");
         let mut target = Forwarding::new(0);
-        target.import(&switch.app.export()).expect("it was just exported");
+        target.import(&switch.app.export(self.now), self.now).expect("it was just exported");
         switch.app = target;
         switch.node = (switch.node + 1) % self.topologies.len();
     }

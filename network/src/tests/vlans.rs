@@ -96,7 +96,7 @@ fn a_vlan_change_flushes_the_hosts_and_flows_of_the_port() {
 #[test]
 fn a_new_owner_flushes_the_flows_of_earlier_vlans_and_keeps_the_table_miss_flow() {
     let mut bench = Bench::standby(true, HOLD_DOWN);
-    bench.setup.vlans_changed_at = Some(Duration::ZERO);
+    bench.vlans = Vlans::new(["port=1,tag=10".parse().unwrap()]);
     let commands = bench.call(|app, cx, out| app.owned(cx, out));
     let deletions =
         flow_mods(&commands).into_iter().filter(|it| it.command == FlowModCommand::Delete);

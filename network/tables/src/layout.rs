@@ -99,7 +99,7 @@ layout! {
         SERVICES: u16 = 39_504;
         /// Access rules. With the pipeline, one flow of the highest priority leads to them.
         RULES: Span<u16> = span(40_000, 59_999);
-        /// Echoes on links, ports of bonds and middleboxes, replies that another switch relays, and packets after `continue`.
+        /// Discovery frames, echoes on links, ports of bonds and middleboxes, replies that another switch relays, and packets after `continue`.
         FIRST: Span<u16> = span(65_520, 65_527);
     }
 

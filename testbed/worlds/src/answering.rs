@@ -2,6 +2,7 @@
 
 use network::{App, Context, ImportError, Out};
 use openflow::{Action, Message, PacketIn, PacketOut, PortNo};
+use std::time::Duration;
 
 /// Sends every packet back where it came from.
 #[derive(Clone, Copy, Debug)]
@@ -20,11 +21,11 @@ impl App for Answering {
         out.send(&Message::PacketOut(answer));
     }
 
-    fn export(&self) -> Vec<u8> {
+    fn export(&self, _: Duration) -> Vec<u8> {
         vec![1]
     }
 
-    fn import(&mut self, _: &[u8]) -> Result<(), ImportError> {
+    fn import(&mut self, _: &[u8], _: Duration) -> Result<(), ImportError> {
         Ok(())
     }
 

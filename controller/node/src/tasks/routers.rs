@@ -38,23 +38,17 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, alarms: Alarms) {
     }
 }
 
-/// Returns for how many rounds each router has been down. The only router of a network counts once it has answered, because a file may
-/// name it before it exists.
+/// Returns for how many rounds each router has been down.
 fn next_round(
     before: &BTreeMap<String, u32>,
     routing: &Routing,
     directory: &Directory,
 ) -> BTreeMap<String, u32> {
-    let routers: Vec<_> = routing.routers(directory).collect();
-    let mut rounds = BTreeMap::new();
-    for network in routers.chunk_by(|(one, _), (next, _)| one.to == next.to) {
-        for (route, host) in network {
-            let via = route.hop_text();
-            let so_far = before.get(&via).copied().or((network.len() > 1).then_some(0));
-            rounds.extend(
-                host.map(|_| 0).or(so_far.map(|count| count + 1)).map(|count| (via, count)),
-            );
-        }
-    }
-    rounds
+    let down = routing
+        .routers(directory)
+        .filter(|(_, host)| host.is_none())
+        .map(|(route, _)| route.hop_text());
+    down.map(|via| (before.get(&via).map_or(1, |rounds| rounds + 1), via))
+        .map(|(rounds, via)| (via, rounds))
+        .collect()
 }

@@ -12,6 +12,7 @@
 //!     roles      has the switch agree with the log
 //!     hand_over  joins a migration, and carries out the steps of its engine
 //!     delivery   sends checkpoints, and replays what a crashed owner has not answered
+//!     briefing   sends the standbys what is known of the switch
 //!     apps       asks users' applications, and replicates their state
 //!     tables     keeps flows, groups and meters at the switch
 //!     guest      collects packet-ins for another controller
@@ -31,6 +32,7 @@
 
 mod apps;
 mod backlog;
+mod briefing;
 mod bundle;
 mod cuts;
 mod cx;
@@ -69,6 +71,7 @@ pub use wire::{Account, Body, Ending, HandOver, WireError};
 
 use crate::reconcile::Reconciler;
 use apps::Apps;
+use briefing::Briefing;
 use cuts::Cuts;
 use delivery::Checkpoints;
 use exit::{Exit, Sending};
@@ -101,6 +104,7 @@ pub struct Seat<A> {
     hand_over: HandOvers,
     delivery: Checkpoints,
     app: A,
+    briefing: Briefing,
     apps: Option<Box<Apps>>,
     guest: Guest,
     pace: Pace,
@@ -170,6 +174,7 @@ impl<A: App> Seat<A> {
                 &info,
             ),
             app,
+            briefing: Briefing::default(),
             apps: None,
             guest: Guest::default(),
             pace: Pace::default(),

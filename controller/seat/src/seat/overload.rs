@@ -6,19 +6,18 @@
 //!      ^ found at the switch, left by an earlier owner ─^
 //! ```
 
+use super::rest::TICK_EVERY;
+use network::Shedding;
 use std::time::Duration;
 use tables::{MeterChange, MeterStatus};
 
-/// The recent history of one switch's excess.
+/// What this node has seen of one switch's excess. The times that decide follow the switch, as its [`Shedding`].
 #[derive(Clone, Debug, Default)]
 pub(super) struct Overload {
     /// Packet-ins that were shed until the last look.
     shed: u64,
-    /// For how long some were shed at every look, and for how long none were.
-    over_for: Duration,
-    calm_for: Duration,
-    /// Whether the switch had the meter at the last look.
-    was_set: bool,
+    /// Whether time was counted at the last look.
+    is_counting: bool,
     /// What the meter had dropped at the last reading. What came before the first one is an earlier owner's to count.
     dropped: Option<u64>,
 }
@@ -35,7 +34,12 @@ const LEAST: u32 = 100;
 impl Overload {
     /// Returns whether no time is being counted: there is no meter, and nothing was shed of late.
     pub(super) fn is_calm(&self) -> bool {
-        !self.was_set && self.over_for.is_zero()
+        !self.is_counting
+    }
+
+    /// Takes in that this node does not answer for the switch at the moment.
+    pub(super) fn pause(&mut self) {
+        *self = Self { shed: self.shed, ..Self::default() };
     }
 
     /// Takes in a reading of the meter; returns what it has dropped since the last one.
@@ -44,26 +48,28 @@ impl Overload {
         self.dropped.replace(dropped).map_or(0, |last| dropped.checked_sub(last).unwrap_or(dropped))
     }
 
-    /// Looks after `elapsed` at how many packet-ins were shed so far, and how many a second there may be.
+    /// Looks after a tick at how many packet-ins were shed so far, and how many a second there may be.
     pub(super) fn look(
         &mut self,
-        elapsed: Duration,
+        times: &mut Shedding,
         shed: u64,
         ceiling: Option<u32>,
         meter: MeterStatus,
     ) -> Option<MeterChange> {
         let (over, is_set) = (ceiling.is_some() && shed > self.shed, meter.rate.is_some());
-        let is_found = is_set && !self.was_set;
-        (self.shed, self.was_set) = (shed, is_set);
-        self.calm_for = if over || is_found { Duration::ZERO } else { self.calm_for + elapsed };
-        let goes_on = self.calm_for <= LULL;
-        self.over_for = if goes_on { self.over_for + elapsed } else { Duration::ZERO };
-        if is_set && self.calm_for >= LEAVE_AFTER {
+        let is_flooding = over || !times.over_for.is_zero();
+        if is_flooding || is_set {
+            times.calm_for = if over { Duration::ZERO } else { times.calm_for + TICK_EVERY };
+            let goes_on = is_flooding && times.calm_for <= LULL;
+            times.over_for = if goes_on { times.over_for + TICK_EVERY } else { Duration::ZERO };
+        }
+        (self.shed, self.is_counting) = (shed, is_set || !times.over_for.is_zero());
+        if is_set && times.calm_for >= LEAVE_AFTER {
             return Some(MeterChange::Take);
         }
         let (flags, rate) = (meter.flags?, ceiling?.max(LEAST));
         match meter.rate {
-            _ if !over || self.over_for < AFTER => None,
+            _ if !over || times.over_for < AFTER => None,
             None => {
                 self.dropped = Some(0);
                 Some(MeterChange::Set(rate, flags))
@@ -84,19 +90,18 @@ mod tests {
 
     const FLAGS: MeterFlags = MeterFlags::PKTPS.union(MeterFlags::BURST);
 
-    struct Switch(Overload, MeterStatus);
+    struct Switch(Overload, MeterStatus, Shedding);
 
     impl Switch {
         fn new(flags: Option<MeterFlags>, rate: Option<u32>) -> Self {
-            Self(Overload::default(), MeterStatus { flags, rate })
+            Self(Overload::default(), MeterStatus { flags, rate }, Shedding::default())
         }
 
         /// Looks so many times, while this much is shed between looks.
         fn look(&mut self, times: usize, sheds: u64, ceiling: Option<u32>) -> Vec<MeterChange> {
-            let Self(overload, meter) = self;
+            let Self(overload, meter, shedding) = self;
             let one = |_| {
-                let (tick, shed) = (Duration::from_millis(100), overload.shed + sheds);
-                let change = overload.look(tick, shed, ceiling, *meter)?;
+                let change = overload.look(shedding, overload.shed + sheds, ceiling, *meter)?;
                 meter.rate = match change {
                     MeterChange::Set(rate, _) | MeterChange::Change(rate, _) => Some(rate),
                     MeterChange::Take => None,

@@ -4,11 +4,11 @@ use super::cx::Cx;
 use super::exit::Sending;
 use super::overload::Overload;
 use super::requests::Request;
-use super::rest::{REST, TICK_EVERY};
+use super::rest::REST;
 use super::view::View;
 use super::{Excess, Io, Right, SeatEvent, Settings};
-use network::AppEvent;
 use network::declared::{Kind, Reconciler, Sender, Setup, State, Status, Target};
+use network::{AppEvent, Shedding};
 use openflow::{
     FlowMod, Message, MeterStats, MultipartRequest, MultipartRequestBody, TableId, Version, Xid,
 };
@@ -132,13 +132,13 @@ impl Tables {
     }
 
     /// Decides whether the overload meter changes; called with every tick outside of hand-overs.
-    pub(super) fn watch_load(&mut self, out: &mut impl Io) {
+    pub(super) fn watch_load(&mut self, out: &mut impl Io, times: Option<&mut Shedding>) {
         // The pipeline has a meter of its own.
         let has_miss = !self.setup().is_switched();
-        let Some(overload) = &mut self.overload else { return };
+        let Some((overload, times)) = self.overload.as_mut().zip(times) else { return };
         let Excess { shed, per_second } = out.excess();
         let (ceiling, meter) = (per_second.filter(|_| has_miss), self.reconciler.report().meter);
-        if let Some(change) = overload.look(TICK_EVERY, shed, ceiling, meter) {
+        if let Some(change) = overload.look(times, shed, ceiling, meter) {
             out.report(SeatEvent::MeterChanged(change));
             self.reconciler.change_meter(change);
         }
@@ -228,7 +228,7 @@ impl Tables {
     pub(super) fn pause(&mut self, out: &mut impl Io) {
         self.reconciler.disowned();
         self.report_foreign_rules(out, false);
-        self.overload = self.overload.take().map(|_| Overload::default());
+        self.overload.iter_mut().for_each(Overload::pause);
         self.report(out);
     }
 

@@ -8,7 +8,7 @@ use network::declared::Target;
 use network::{Context, Directory, Keyring, PortTable, Topology};
 use openflow::channel::SwitchInfo;
 use openflow::{Dpid, GenerationId, Role, Version};
-use state::{Cause, Ownership};
+use state::{Cause, Level, Ownership};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,6 +45,8 @@ pub(super) struct LogView {
     /// The token with which the owner has got the switch.
     pub(super) owned_since: Token,
     pub(super) delivery: Delivery,
+    /// Whether every node runs this release.
+    pub(super) is_upgraded: bool,
     pub(super) has_one_node: bool,
     /// Whether at most one node is connected with the switch.
     pub(super) has_one_session: bool,
@@ -213,6 +215,7 @@ impl LogView {
         Self {
             owner,
             delivery: state.delivery_of(dpid),
+            is_upgraded: state.level() == Level::NEWEST,
             has_one_node: state.nodes().len() == 1,
             has_one_session: state.switches().get(&dpid).is_none_or(|it| it.connected.len() <= 1),
             switches: state.switches().len(),

@@ -115,6 +115,8 @@ pub enum Body {
         /// What else the source hands over.
         ending: Ending,
     },
+    /// Owner to standby, outside of migrations: what is known of the switch.
+    Knowledge(Vec<u8>),
 }
 
 /// The last word of a source.

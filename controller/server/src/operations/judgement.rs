@@ -46,10 +46,18 @@ impl Operations {
         // Without a majority, each member that does not answer has a problem with the present reason.
         let is_repeated = |node| !health.lease_valid && health.unreachable.contains_key(&node);
         alarms.retain(|alarm, _| !without_log(alarm).is_some_and(is_repeated));
+        // A file may name a router before it exists, and no restart of a node changes anything for it.
+        let routers = alarms.extract_if(.., |alarm, _| alarm.kind == AlarmKind::RouterDown);
+        let routers = routers.map(|(alarm, details)| Condition {
+            severity: conditions::WARNING.to_owned(),
+            ..conditions::of_alarm(&alarm_of((&alarm, &details)))
+        });
+        let routers = Vec::from_iter(routers);
         let conditions = problems
             .iter()
             .map(|problem| conditions::of_problem(problem, health.lease_valid))
             .chain(alarms.iter().map(|alarm| conditions::of_alarm(&alarm_of(alarm))))
+            .chain(routers)
             .chain(self.warnings(health, state))
             .collect();
         problems.extend(

@@ -2,13 +2,12 @@
 
 use network::Policy;
 use network::declared::{
-    Declared, Former, Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows,
+    Declared, Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows,
 };
 use network::entries::Entries;
 use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
 use std::sync::Arc;
-use std::time::Duration;
 
 /// The target that a session has built last.
 #[derive(Debug, Default)]
@@ -17,9 +16,6 @@ pub struct TargetBuilder {
     declared: Arc<Target>,
     target: Arc<Target>,
 }
-
-/// Changes of gateways and VLANs that a setup remembers.
-const MAX_FORMER: usize = 8;
 
 /// What a setup depends on, besides the declared objects.
 #[derive(Debug)]
@@ -46,8 +42,8 @@ pub struct TargetInputs {
     pub policy: Arc<Policy>,
     /// What services contribute.
     pub entries: Arc<Entries>,
-    /// The time since the node started.
-    pub now: Duration,
+    /// Whether every node runs this release.
+    pub is_upgraded: bool,
 }
 
 impl TargetBuilder {
@@ -70,13 +66,13 @@ impl TargetBuilder {
             is_restored,
             policy,
             entries,
-            now,
+            is_upgraded,
         } = inputs;
         let known = &self.target.setup;
         let is_same = known.revision > 0
             && (known.policy.revision, known.is_open_vswitch) == (policy.revision, is_open_vswitch)
             && known.leftovers.removes_flows == is_restored
-            && known.entries.revision == entries.revision
+            && (known.entries.revision, known.is_upgraded) == (entries.revision, is_upgraded)
             && Arc::ptr_eq(&known.port_names, &port_names);
         if is_same && Arc::ptr_eq(&declared, &self.declared) {
             return Arc::clone(&self.target);
@@ -91,17 +87,14 @@ impl TargetBuilder {
             true => Arc::clone(known),
             false => Arc::new(Setup {
                 revision: known.revision + 1,
-                former: self
-                    .former(has_new_vlans || policy.interfaces != known.policy.interfaces, now),
+                is_upgraded,
                 has_pipeline,
                 leftovers: Leftovers {
                     keeps_rules: policy.list_of(dpid).is_none(),
                     removes_flows: is_restored,
                 },
                 has_standard_copy: version >= Version::V1_5,
-                vlans_changed_at: (has_new_vlans && known.revision > 0)
-                    .then_some(now)
-                    .or(known.vlans_changed_at),
+
                 policy,
                 entries,
                 is_open_vswitch,
@@ -121,15 +114,6 @@ impl TargetBuilder {
         }
         (self.declared, self.target) = (declared, Arc::new(target));
         Arc::clone(&self.target)
-    }
-
-    /// Returns the former states for the next setup, the newest first.
-    fn former(&self, has_changed: bool, until: Duration) -> Vec<Arc<Former>> {
-        let (known, vlans) = (&self.target.setup, Arc::clone(&self.declared.vlans));
-        let last = has_changed.then(|| {
-            Arc::new(Former { until, gateways: known.policy.interfaces.vlans.clone(), vlans })
-        });
-        last.into_iter().chain(known.former.iter().cloned()).take(MAX_FORMER).collect()
     }
 
     fn add_rules(&self, target: &mut Target, dpid: Dpid, version: Version) {

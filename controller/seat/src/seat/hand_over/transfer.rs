@@ -43,14 +43,16 @@ impl HandOvers {
             Body::LocalState { piece, last } => {
                 party.take_state(&piece);
                 if last {
-                    report_import(cx.out, id, app.import(&party.finish_state()));
+                    let result = app.import(&party.finish_state(), now(cx.out));
+                    report_import(cx.out, id, result);
                 }
                 last.then_some(PeerMessage::LocalState)
             }
             Body::Changes { piece, last } => {
                 party.take_state(&piece);
                 if last && !party.engine.has_all() {
-                    report_import(cx.out, id, app.import_changes(&party.finish_state()));
+                    let result = app.import_changes(&party.finish_state(), now(cx.out));
+                    report_import(cx.out, id, result);
                 }
                 None
             }
@@ -136,7 +138,9 @@ impl HandOvers {
             PeerMessage::Ready { .. } => Body::Ready { load: peer.cx.out.load() },
             // Later changes refer to this state. If it was lost, the same is sent again.
             PeerMessage::LocalState if party.engine.knows(Fact::Copying) => {
-                return peer.send_pieces(party.copy.get_or_insert_with(|| app.export()), state);
+                let now = now(peer.cx.out);
+                return peer
+                    .send_pieces(party.copy.get_or_insert_with(|| app.export_copy(now)), state);
             }
             PeerMessage::LocalState => return peer.send_state(party, app),
             PeerMessage::Earlier if earlier.is_empty() => return,
@@ -210,7 +214,8 @@ impl<O: Io> Peer<'_, '_, O> {
 
     fn send_state(&mut self, party: &mut Party, app: &impl App) {
         party.state_told = true;
-        self.send_pieces(&app.export(), state);
+        let bytes = app.export(now(self.cx.out));
+        self.send_pieces(&bytes, state);
     }
 
     fn send_pieces(&mut self, mut rest: &[u8], body: fn(Vec<u8>, bool) -> Body) {
@@ -261,10 +266,8 @@ impl<O: Io> Peer<'_, '_, O> {
     /// Sends what the target lacks of the state, and the answers that the switch has refused because another controller had taken it.
     fn send_changes(&mut self, party: &mut Party, app: &impl App) {
         if let Some(copy) = &party.copy {
-            self.send_pieces(&app.export_changes(copy), |piece, last| Body::Changes {
-                piece,
-                last,
-            });
+            let bytes = app.export_changes(copy, now(self.cx.out));
+            self.send_pieces(&bytes, |piece, last| Body::Changes { piece, last });
         } else if !party.state_told || !party.refused.is_empty() {
             self.send_state(party, app);
         }
@@ -315,6 +318,11 @@ fn extend_wait(out: &mut impl Io, party: &Party) {
 pub(crate) fn encode(version: Version, message: Message) -> Option<Vec<u8>> {
     let mut encoded = Vec::new();
     Frame { version, xid: Xid(0), message }.encode(&mut encoded).ok().map(|_| encoded)
+}
+
+fn now(out: &mut impl Io) -> Duration {
+    out.look_at_clock();
+    out.now()
 }
 
 fn state(piece: Vec<u8>, last: bool) -> Body {

@@ -26,6 +26,14 @@ impl<A: App> Seat<A> {
                 self.delivery.want();
                 self.send_due_checkpoint(out);
             }
+            // A hand-over brings newer knowledge.
+            Body::Knowledge(_) if self.party().is_some() => {}
+            Body::Knowledge(bytes) => {
+                out.look_at_clock();
+                if let Err(error) = self.app.import_knowledge(&bytes, out.now()) {
+                    out.report(SeatEvent::Unreadable(id, &error));
+                }
+            }
             Body::Copies(note) => self.handle_copies_note(out, from, note),
             Body::App(note) => self.handle_app_note(out, from, note),
             Body::Overloaded(room) => self.handle_overloaded(out, id, room),

@@ -124,6 +124,7 @@ impl<A: App> Seat<A> {
     /// Another node answers for the switch from now on.
     pub(super) fn disown(&mut self, out: &mut impl Io) {
         self.app.disowned();
+        self.briefing.forget();
         self.tables.forget(out);
         self.stop_leading(out);
         self.delivery.disown();

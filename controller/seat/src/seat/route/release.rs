@@ -85,6 +85,7 @@ impl<A: App> Seat<A> {
         mark!(replay_awaits_probes, has_position && !unanswered.is_empty() && self.is_probing());
         mark!(moved_backlog_awaits_probes, has_backlog && self.is_probing());
         self.pass_all(out, unanswered);
+        self.continue_ticks(out);
         self.inherit_room();
         self.send_due_checkpoint(out);
     }

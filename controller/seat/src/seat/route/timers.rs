@@ -2,6 +2,7 @@
 
 use crate::reconcile;
 use crate::seat::cx::cx;
+use crate::seat::rest::{REST, TICK_EVERY};
 use crate::seat::roles::LOOK_EVERY;
 use crate::seat::{Io, Seat, Timer};
 use migration::engine;
@@ -76,7 +77,10 @@ impl<A: App> Seat<A> {
             self.show_probed(out);
             self.tables.read_meter(cx!(self, out));
             if self.party().is_none() {
-                self.tables.watch_load(out);
+                self.tables.watch_load(out, self.app.shedding());
+                if !self.exit.has_guest {
+                    self.briefing.send(cx!(self, out), &self.app);
+                }
             }
             self.keep_tables(out);
         } else {
@@ -90,6 +94,15 @@ impl<A: App> Seat<A> {
             apps.tick(cx!(self, out));
         }
         self.pace.plan_tick(out, self.gate.mode(), self.is_calm(out));
+    }
+
+    /// Continues the last owner's ticks. A switch that keeps moving would otherwise never get one.
+    pub(super) fn continue_ticks(&mut self, out: &mut impl Io) {
+        let pause = if self.app.is_calm() { REST } else { TICK_EVERY };
+        let left = pause.saturating_sub(self.app.since_tick());
+        if left < TICK_EVERY {
+            out.set_timer(Timer::Tick, left);
+        }
     }
 
     /// Ends the rest of a node that answers for the switch.

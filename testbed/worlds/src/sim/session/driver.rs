@@ -195,7 +195,7 @@ impl seat::Io for Driver<'_, '_> {
             is_restored: false,
             policy: Arc::clone(self.io.log.policy()),
             entries: Arc::clone(self.io.log.entries()),
-            now: self.now(),
+            is_upgraded: self.io.log.level() == state::Level::NEWEST,
         };
         self.kept.target.build(Arc::clone(self.io.declared), inputs)
     }

@@ -1,0 +1,26 @@
+//! The findings that this owner has reported. Each owner raises its own alarms, so the next one reports them again.
+
+use crate::{AppEvent, Duplicate, Loop, MacFlap, Out};
+use openflow::PortNo;
+
+/// The last report of each kind.
+#[derive(Debug, Default)]
+pub(super) struct Reported {
+    pub(super) loops: Vec<Loop>,
+    pub(super) flaps: Vec<MacFlap>,
+    pub(super) duplicates: Vec<Duplicate>,
+    pub(super) false_faults: Vec<PortNo>,
+}
+
+/// Reports `findings` as an `event`, unless they are the `last` ones.
+pub(super) fn report<T: Clone + PartialEq>(
+    last: &mut Vec<T>,
+    findings: Vec<T>,
+    event: fn(Vec<T>) -> AppEvent,
+    out: &mut dyn Out,
+) {
+    if *last != findings {
+        last.clone_from(&findings);
+        out.tell(event(findings));
+    }
+}

@@ -1,0 +1,39 @@
+//! The flows of table 0 that take Baton's own probes before the rules and users' flows do. A firewall so never looks like a dead cable.
+
+use super::{ECHOES, Flows, Layout, PROBES, Section, Stage};
+use crate::declared::Setup;
+use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST, SOURCES, source_address};
+use crate::discovery::lldp::NEAREST_BRIDGE;
+use crate::packet::ethernet::{EXPERIMENTAL, LLDP};
+use crate::policy::cube::Cube;
+use openflow::{Action, Dpid, MacAddr, PortNo, key};
+
+/// Returns the flows that give discovery frames to the controller, and that return the echo requests from these `links`.
+/// In reactive mode, a switch without links needs none. An owner of release 0.6 would delete those for discovery frames.
+pub(crate) fn compile(at: Layout, setup: &Setup, dpid: Dpid, links: &[PortNo]) -> Section {
+    if !setup.has_echoes() || links.is_empty() && !setup.is_switched() {
+        return Section::default();
+    }
+    let (mut flows, report) = (Flows::default(), [Action::output(PortNo::CONTROLLER)]);
+    let frames = |kind, to: MacAddr| Cube::any().with(key::ETH_TYPE, kind).with(key::ETH_DST, to);
+    let beacons =
+        frames(EXPERIMENTAL, MacAddr::BROADCAST).with_masked(key::ETH_SRC, SOURCES[0], SOURCES[1]);
+    for discovery in
+        [frames(LLDP, NEAREST_BRIDGE), beacons].into_iter().filter(|_| setup.is_upgraded)
+    {
+        flows.add(at.flow(Stage::Entry, PROBES, &discovery, report.clone()));
+    }
+    for &port in links {
+        let [requests, replies] =
+            [ECHO_REQUEST, ECHO_REPLY].map(|to| frames(EXPERIMENTAL, to).with(key::IN_PORT, port));
+        // The source says which port has answered.
+        let echo = [
+            Action::set_field(key::ETH_SRC, source_address(dpid, port)),
+            Action::set_field(key::ETH_DST, ECHO_REPLY),
+            Action::output(PortNo::IN_PORT),
+        ];
+        flows.add(at.flow(Stage::Entry, ECHOES, &requests, echo));
+        flows.add(at.flow(Stage::Entry, ECHOES, &replies, report.clone()));
+    }
+    flows.finish()
+}
