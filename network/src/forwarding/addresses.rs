@@ -110,7 +110,8 @@ impl Forwarding {
     pub(super) fn check_addresses(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let Some(directory) = cx.directory else { return };
         let mut all = std::mem::take(&mut self.known.addresses);
-        if self.checked_hosts.replace(directory.revision()) != Some(directory.revision()) {
+        let revisions = [directory.revision(), self.hosts.revision(), self.view.digest];
+        if self.checked_hosts.replace(revisions) != Some(revisions) {
             let hosts = self.hosts.iter().filter(|(_, host)| self.is_edge(host.port));
             all.follow(directory, hosts.map(|(station, _)| station), self.time);
         }

@@ -39,7 +39,7 @@ impl Forwarding {
             self.adopt_hosts(cx);
             return self.share_hosts(cx, out);
         }
-        let stale = self.view.stale_since(&before);
+        let stale = self.view.stale_since(&before, &mut self.known.flows.is_mixed);
         if self.view.has_loss_since(&before) {
             self.known.flows.flush = Some((self.time, 0));
         }

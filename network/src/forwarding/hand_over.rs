@@ -65,13 +65,18 @@ impl Forwarding {
         let probed = (cx.probed || is_settled).then_some(self.time - (gap + HOLD_DOWN));
         let served = cx.ports.up().map(|(_, since)| since).max().filter(|_| !gap.is_zero());
         self.term = Some(Term::new(cx, served.unwrap_or_default()));
-        self.view = View::of(cx, false);
         self.paths = Paths::new(cx.topology.routes(cx.dpid));
         self.vlans = cx.vlans.clone();
         self.known.probes.liveness.set_timeout(self.link_timeout);
 
         let last_topology = inherited.as_ref().map(|state| state.topology);
-        let is_same = last_topology == Some(self.view.digest);
+        let is_same = last_topology == Some(cx.topology.digest());
+        if !(is_continued && is_same) {
+            // Inherited addresses may have been learnt along an earlier tree.
+            let flows = &mut self.known.flows;
+            (flows.has_link_hosts, flows.is_mixed) = (inherited.is_some(), inherited.is_some());
+        }
+        self.view = View::of(cx, self.known.flows.has_link_hosts);
         if !is_continued {
             self.known.start_over(probed, self.time);
             self.known.screening.follow(cx);
@@ -85,9 +90,6 @@ impl Forwarding {
             for (station, host) in state.hosts(self.now, came_at) {
                 self.hosts.inherit(station, host);
             }
-            self.view.ways = Some(cx.topology.ways(cx.dpid));
-            // They may have been learnt along an earlier tree.
-            self.view.is_mixed = true;
         }
         self.known.probes.follow_topology(cx, !is_continued, self.time, out);
         if is_continued && !is_same {

@@ -75,6 +75,9 @@ pub(super) struct Flows {
     pub(super) are_gone: bool,
     /// When a change of the topology last flushed addresses, and how often the flush was repeated.
     pub(super) flush: Option<(Time, usize)>,
+    /// Whether an address was learnt on a link, and whether that may have been along an earlier tree.
+    pub(super) has_link_hosts: bool,
+    pub(super) is_mixed: bool,
     /// When the paths last changed, and when a host last came or moved.
     pub(super) paths_changed_at: Time,
     pub(super) host_came_at: Time,

@@ -54,6 +54,7 @@ impl Forwarding {
         }
         if !self.view.has_paths && self.view.ways.is_none() && self.view.is_link(port) {
             self.view.ways = Some(cx.topology.ways(cx.dpid));
+            self.known.flows.has_link_hosts = true;
         }
         let is_news = learnt != Learnt::Known || arp.is_some();
         if is_news && cx.directory.is_some() && (is_edge || self.is_in_segment(cx, header, port)) {

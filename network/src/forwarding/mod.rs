@@ -150,8 +150,8 @@ pub struct Forwarding {
     reported: Reported,
     /// Floods beyond the limit for the packet-ins that were last held back.
     spare_floods: usize,
-    /// The revision of the directory that the checks of addresses agree with.
-    checked_hosts: Option<u64>,
+    /// The revisions of the directory, the hosts and the links that the checks of addresses agree with.
+    checked_hosts: Option<[u64; 3]>,
     /// The VLANs whose hosts are asked for their groups, and the revisions that they were read from.
     queried_vlans: (Option<(u64, Option<u64>)>, BTreeSet<u16>),
 }

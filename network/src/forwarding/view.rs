@@ -22,8 +22,6 @@ pub(super) struct View {
     pub(super) closed: BTreeSet<PortNo>,
     /// Which port leads to which switch, once an address was learnt on a link.
     pub(super) ways: Option<BTreeMap<Dpid, PortNo>>,
-    /// Whether addresses may have been learnt along an earlier tree, so that `ways` says nothing of them.
-    pub(super) is_mixed: bool,
 }
 
 impl View {
@@ -46,7 +44,7 @@ impl View {
             silent: without(&|port| topology.floods(cx.dpid, port)),
             closed: without(&|port| topology.carries(cx.dpid, port)),
             ways: with_ways.then(|| topology.ways(cx.dpid)),
-            is_mixed: false,
+
             links,
         }
     }
@@ -70,13 +68,14 @@ impl View {
         self.losses != before.losses
     }
 
-    /// Returns the ports whose addresses may have become stale since `before`.
-    pub(super) fn stale_since(&mut self, before: &Self) -> BTreeSet<PortNo> {
+    /// Returns the ports whose addresses may have become stale since `before`. If some were learnt along an earlier tree, it
+    /// `is_mixed`, and the ways say nothing of them.
+    pub(super) fn stale_since(&self, before: &Self, is_mixed: &mut bool) -> BTreeSet<PortNo> {
         let mut stale = &(&self.links - &before.links) | &(&self.closed - &before.closed);
         let elsewhere = self.led_elsewhere(before);
         if !self.has_loss_since(before) {
-            self.is_mixed = before.is_mixed || !elsewhere.is_empty();
-        } else if before.is_mixed || !self.losses.have_same_segments(before.losses) {
+            *is_mixed |= !elsewhere.is_empty();
+        } else if std::mem::take(is_mixed) || !self.losses.have_same_segments(before.losses) {
             stale.extend(&self.links);
         } else {
             stale.extend(elsewhere);

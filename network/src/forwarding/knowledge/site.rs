@@ -151,13 +151,7 @@ impl Site {
 
     /// Lets a tick pass, in which the `events` happen; returns what the network and the log have got.
     pub(super) fn tick(&mut self, events: &[Event]) -> Vec<String> {
-        let before = self.topology.digest();
         self.follow_log();
-        self.call(|app, cx, out| app.advance(cx, out));
-        if self.topology.digest() != before {
-            // A new owner does not know the earlier paths, so it deletes more flows.
-            self.seen.retain(|it| !it.starts_with("deletes"));
-        }
         (self.ticks, self.now) = (self.ticks + 1, self.now + TICK);
         events.iter().for_each(|event| self.happen(*event));
         self.hear_neighbours();
@@ -171,7 +165,8 @@ impl Site {
         std::mem::take(&mut self.seen)
     }
 
-    fn follow_log(&mut self) {
+    /// Lets the owner read what the log has got.
+    pub(super) fn follow_log(&mut self) {
         let [cables, segments] = self.closed.clone();
         let is_switched = self.setup.is_switched();
         let spares = is_switched.then(|| (Dpid(SELF), self.spares.clone()));
@@ -180,6 +175,7 @@ impl Site {
             .with_closed(cables, segments)
             .with_spares(spares.into_iter().collect())
             .after(&self.topology);
+        self.call(|app, cx, out| app.advance(cx, out));
     }
 
     fn happen(&mut self, event: Event) {

@@ -36,10 +36,28 @@ fn history() -> impl Strategy<Value = History> {
 }
 
 /// Returns the first tick at which a switch that moves differs from one that stays, with the difference. `lose` spoils each hand-over.
-fn difference((mode, events): &History, lose: fn(&mut Knowledge)) -> Option<String> {
+///
+/// If the links change `in_hand_overs`, the new owner forgets more hosts than one that has seen the change, so only links count.
+fn difference(
+    (mode, events): &History,
+    in_hand_overs: bool,
+    lose: fn(&mut Knowledge),
+) -> Option<String> {
     let (mut stays, mut moves) = (Site::new(*mode), Site::new(*mode));
     events.iter().zip(1..).find_map(|(events, tick)| {
-        let (expected, found) = (stays.tick(events), moves.tick(events));
+        let [expected, found] = [&mut stays, &mut moves].map(|site| {
+            let mut seen = site.tick(events);
+            seen.retain(|it| {
+                !in_hand_overs
+                    || ["Link", "Path", "Spares"]
+                        .iter()
+                        .any(|word| it.starts_with(&format!("reports {word}")))
+            });
+            if !in_hand_overs {
+                site.follow_log();
+            }
+            seen
+        });
         // The nodes' clocks have nothing in common.
         moves.hand_over(Duration::from_secs([50, 9_000, 700][tick as usize % 3]) + TICK * tick);
         lose(&mut moves.app.known);
@@ -72,9 +90,11 @@ fn histories() -> Vec<History> {
 
 #[test]
 fn a_switch_that_moves_at_every_tick_does_the_same_as_one_that_stays() {
-    let differences =
-        Vec::from_iter(histories().iter().filter_map(|history| difference(history, |_| {})));
-    assert_eq!(differences, [""; 0]);
+    let differences = histories()
+        .into_iter()
+        .zip(0..)
+        .filter_map(|(history, number)| difference(&history, number % 3 == 2, |_| {}));
+    assert_eq!(Vec::from_iter(differences), [""; 0]);
 }
 
 /// Returns the loss of each field, with its name. A field that the list lacks breaks the build.
@@ -113,7 +133,7 @@ fn the_loss_of_any_field_makes_a_difference() {
     );
     let unnoticed = losses
         .into_iter()
-        .filter(|(_, lose)| histories.iter().all(|it| difference(it, *lose).is_none()));
+        .filter(|(_, lose)| histories.iter().all(|it| difference(it, false, *lose).is_none()));
     assert_eq!(Vec::from_iter(unnoticed.map(|(name, _)| name)), [""; 0]);
 }
 
