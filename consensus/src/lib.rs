@@ -32,6 +32,7 @@ mod majorities;
 mod membership;
 mod metrics;
 mod named;
+mod nearness;
 mod pace;
 mod probes;
 mod progress;

@@ -1,13 +1,15 @@
 //! Tries what the next election and the next commit will need, and an idle cluster does not use: each voter's disk, and full-size
-//! packets from each voter to each other one.
+//! packets from each voter to each other one. Their round trips show whether this voter [should lead](crate::nearness).
 
 use crate::client::Lane;
 use crate::clock::Instant;
 use crate::core::Core;
+use crate::nearness::{Nearness, RoundTrips};
 use crate::proto::Envelope;
 use crate::raft_wire::VoteRequest;
 use crate::tasks::Tasks;
 use crate::types::Vote;
+use crate::wire::Ask;
 use migration::NodeId;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -28,12 +30,16 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Probes for as long as this node and another one vote.
 pub(crate) async fn run(core: Arc<Core>, data_dir: PathBuf) {
     let (mut calls, mut sync, mut file) = (JoinSet::new(), JoinSet::new(), None);
+    let mut nearness = Nearness::default();
     loop {
         core.rest(INTERVAL).await;
         while calls.try_join_next().is_some() {}
         let voters = core.other_live_voters();
         core.progress().unanswered.retain(|run, _| voters.contains(run));
         core.progress().probed_at = Some(Instant::now());
+        if nearness.note(core.round_trips(&voters)) {
+            calls.spawn(tokio::time::timeout(ANSWER_TIMEOUT, take_lead(core.clone())));
+        }
         for &run in &voters {
             *core.progress().unanswered.entry(run).or_default() += 1;
             calls.spawn(tokio::time::timeout(ANSWER_TIMEOUT, probe_link(core.clone(), run)));
@@ -73,8 +79,16 @@ async fn probe_link(core: Arc<Core>, run @ (node, _): (NodeId, u64)) -> Option<(
     let mut peer = core.peers.to(node, &core.peers.address_of(node)?, Lane::Snapshot).ok()?;
     let request = VoteRequest::new(Vote::new(0, core.node.0), None);
     let padded = Envelope { padding: vec![0; PADDING_BYTES], ..peer.seal(&request).ok()? };
+    let began = Instant::now();
     peer.client.pre_vote(padded).await.ok()?;
-    core.progress().unanswered.remove(&run).map(drop)
+    let mut progress = core.progress();
+    progress.round_trips.insert(node, began.elapsed());
+    progress.unanswered.remove(&run).map(drop)
+}
+
+async fn take_lead(core: Arc<Core>) -> Option<()> {
+    tracing::info!("this node is much nearer to a majority than the leader, and asks to lead");
+    core.ask(Ask::Lead { node: core.node, dry_run: false }).await.ok().map(drop)
 }
 
 impl Core {
@@ -83,6 +97,25 @@ impl Core {
         let progress = self.progress();
         let is_new = progress.probed_at.is_some_and(|at| Instant::now() < at + OVERDUE_AFTER);
         progress.unanswered.iter().any(|(run, count)| run.0 == node && *count > u64::from(is_new))
+    }
+
+    /// Returns the round trips of this follower and of its leader, while all `others` that vote are up and answer.
+    fn round_trips(&self, others: &[(NodeId, u64)]) -> Option<RoundTrips> {
+        let leader = self.leader.borrow().node.filter(|leader| *leader != self.node)?;
+        let is_whole = self.configs().iter().all(|voters| voters.len() == others.len() + 1);
+        if !is_whole || !self.unreached_voters().is_empty() {
+            return None;
+        }
+        let (delays, probes) = (self.delays(), self.progress().round_trips.clone());
+        let followers =
+            others.iter().map(|(node, _)| *node).filter(|node| *node != leader).chain([self.node]);
+        Some(RoundTrips {
+            own: others.iter().map(|(node, _)| probes.get(node).copied()).collect::<Option<_>>()?,
+            leaders: followers
+                .map(|node| Some(delays.get(&node)?.round_trip))
+                .collect::<Option<_>>()?,
+            to_leader: *probes.get(&leader)?,
+        })
     }
 
     /// Returns the voters that are up, and have answered no probe for seconds.

@@ -84,6 +84,8 @@ pub(crate) struct Progress {
     pub(crate) stalled: Vec<NodeId>,
     /// Probes in a row without an answer, by voter and boot id.
     pub(crate) unanswered: BTreeMap<(NodeId, u64), u64>,
+    /// How long each voter's last answer has taken.
+    pub(crate) round_trips: BTreeMap<NodeId, Duration>,
     /// When the last probes were sent.
     pub(crate) probed_at: Option<crate::clock::Instant>,
     /// At the leader: whether each follower waits for the answer to a probe.

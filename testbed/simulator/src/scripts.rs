@@ -98,6 +98,8 @@ pub(crate) enum Script {
     LateVerdict,
     /// A source that has become a slave without copies ends its move, although the switch sends it nothing more
     DeafSource,
+    /// The leadership leaves a node whose links have become slow, and then stays
+    SlowLeader,
 }
 
 type Verdict<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
@@ -160,6 +162,7 @@ impl Script {
             Self::FreshBacklog => fresh_backlog(&*start(2, "lab.capacity = 100").await?).await,
             Self::LateVerdict => late_verdict(&*start(1, "").await?).await,
             Self::DeafSource => deaf_source(&*start(1, "").await?).await,
+            Self::SlowLeader => outages::slow_leader(&*start(1, "").await?).await,
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
             Self::EarlyReset => early_reset(&*start(1, "").await?).await,
             Self::LostSyn => lost_syn(&*start(1, "").await?).await,

@@ -200,6 +200,8 @@ scripts! {
     #[ignore = "test-all: slow"]
     a_node_gets_leases_again_after_a_verdict_that_committed_late: "late-verdict",
     a_source_that_hears_nothing_more_ends_its_move: "deaf-source",
+    #[ignore = "test-all: slow"]
+    the_leadership_leaves_a_slow_node_and_then_stays: "slow-leader",
     a_move_reports_what_it_has_shed: "shedding-move",
     a_node_that_has_just_taken_over_a_backlog_loses_a_race: "fresh-backlog",
     standbys_that_are_cut_off_promise_nothing: "deaf-standbys",

@@ -36,6 +36,8 @@ pub(crate) enum Loss {
     Rejected,
     /// None, but all wait until the damage ends.
     Delayed,
+    /// None, but each takes so much longer.
+    Slowed(Duration),
 }
 
 pub(crate) struct Network {
@@ -87,7 +89,12 @@ impl Network {
             let ends =
                 [SocketAddr::new(src, segment.src_port), SocketAddr::new(dst, segment.dst_port)];
             (now, ends, &segment.payload).hash(&mut self.trace);
-            let arrives = now + self.max_delay.mul_f64(self.random.unit());
+            let slows = |it: &Damage| match it.loses {
+                Loss::Slowed(by) if it.concerns(ends) => Some(by),
+                _ => None,
+            };
+            let more: Duration = self.damage.iter().filter_map(slows).sum();
+            let arrives = now + self.max_delay.mul_f64(self.random.unit()) + more;
             self.flows.entry(ends).or_default().segments.push_back((arrives, segment));
         }
     }
@@ -180,7 +187,7 @@ impl Damage {
         self.concerns(ends)
             && match self.loses {
                 Loss::All | Loss::Rejected => true,
-                Loss::Delayed => false,
+                Loss::Delayed | Loss::Slowed(_) => false,
                 // The next acknowledgement replaces a lost one.
                 Loss::OneIn(count) => !is_acknowledgement(segment) && random.one_in(count),
                 Loss::LargerThan(bytes) => segment.payload.len() > bytes,

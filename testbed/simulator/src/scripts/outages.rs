@@ -22,6 +22,16 @@ pub(super) async fn short_outages(lab: &Lab) -> Verdict {
     Ok(())
 }
 
+pub(super) async fn slow_leader(lab: &Lab) -> Verdict {
+    let slow = leader(&lab.whole().await?);
+    isolate(lab, slow, Loss::Slowed(Duration::from_millis(100)), Duration::MAX).await;
+    sleep(Duration::from_secs(10)).await;
+    let after = lab.whole().await?;
+    ensure(leader(&after) != slow, "the slow node still leads")?;
+    sleep(Duration::from_secs(20)).await;
+    Ok(ensure(lab.whole().await?.term == after.term, "the leadership has moved again")?)
+}
+
 pub(super) async fn moves_after_reconnect(lab: &Lab) -> Verdict {
     let switch = &lab.switches[0];
     lab.machines.iter().for_each(|machine| switch.cut(machine.0.into()));
