@@ -9,7 +9,7 @@
 //! Each switch moves by a migration of its own. What comes next follows from the log alone, so any leader goes on.
 
 use super::apply::{Entry, Outcome};
-use super::{Done, MigrationId, NodeId, Note, Ownership, Protocol, Refusal, State};
+use super::{Cause, Done, MigrationId, NodeId, Note, Ownership, Protocol, Refusal, State};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -152,11 +152,20 @@ impl Ownership {
         Ok(Group { order, sources, note, stage, trouble: String::new(), after })
     }
 
-    /// Returns the moves that take a group back, the last first. A switch that has moved on since stays where it is.
+    /// Returns the moves that take a group back, the last first. A switch that has migrated on since stays where it is, but one that
+    /// has failed over returns.
     pub fn way_back(&self, group: &Group) -> Vec<GroupMove> {
         let moves = group.order.moves.iter().zip(&group.sources).rev();
-        let moved =
-            moves.filter(|(it, from)| it.to != **from && self.owner_of(it.dpid) == Some(it.to));
+        let is_away = |(it, from): &(&GroupMove, &NodeId)| {
+            let mut changes =
+                self.switches.get(&it.dpid).into_iter().flat_map(|switch| &switch.history);
+            let migrated_to = changes
+                .rfind(|change| matches!(change.cause, Cause::Migrated(_)))
+                .map(|change| change.to);
+            let owner = self.owner_of(it.dpid);
+            it.to != **from && owner != Some(**from) && [owner, migrated_to].contains(&Some(it.to))
+        };
+        let moved = moves.filter(is_away);
         moved.map(|(it, &to)| GroupMove { dpid: it.dpid, to, reason: String::new() }).collect()
     }
 

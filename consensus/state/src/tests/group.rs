@@ -81,6 +81,23 @@ fn the_way_back_leaves_out_what_has_moved_on() {
 }
 
 #[test]
+fn switches_that_have_failed_over_from_a_dead_target_return() {
+    let mut replica = Replica::with_four_at_one_node();
+    begin(&mut replica, &[1, 2, 3], true).unwrap();
+    let group = carry_out(&mut replica, |_, _| false);
+    replica.die(&[T]);
+    let away = Vec::from_iter(
+        [3, 2, 1]
+            .into_iter()
+            .filter(|dpid| replica.0.owner_of(Dpid(*dpid)) == Some(U))
+            .map(|dpid| (dpid, S)),
+    );
+    let back: Vec<_> = replica.0.way_back(&group).iter().map(|it| (it.dpid.0, it.to)).collect();
+    assert!(!away.is_empty());
+    assert_eq!(back, away);
+}
+
+#[test]
 fn steps_in_one_entry_do_what_they_do_one_by_one() {
     let mut together = Replica::with_four_at_one_node();
     together.apply(Op::Raise(Level::THIRD)).unwrap();
