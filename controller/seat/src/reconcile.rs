@@ -111,6 +111,9 @@ pub(crate) enum Action {
     Restarted,
     /// The switch has heard of a newer election than the log: the log's token must grow beyond this.
     Newer(GenerationId),
+    /// Another controller's generation ids have wrapped, so no token can follow them. A request for `SLAVE` with this id takes the
+    /// switch on, to where the owner's token is the newer one.
+    Advance(Token),
 }
 
 impl Reconciler {
@@ -272,8 +275,14 @@ impl Reconciler {
         }
         let keeps = self.support.generations;
         if keeps && generation != GenerationId::UNDEFINED && newest.is_older_than(generation) {
-            self.newer = Some(generation);
-            actions.push(Action::Newer(generation));
+            if token.is_behind(generation) || token.is_far_behind(generation) {
+                self.newer = Some(generation);
+                actions.push(Action::Newer(generation));
+            } else if wanted == Role::Master && self.failures.pause == 0 {
+                let halfway = generation.0.wrapping_add(token.0.wrapping_sub(generation.0) / 2);
+                actions.push(Action::Advance(Token(halfway)));
+                self.claim(actions);
+            }
         } else if role != wanted || (forgotten && wanted != Role::Equal) {
             if self.failures.pause == 0 {
                 self.claim(actions);
@@ -456,6 +465,21 @@ mod tests {
     }
 
     #[test]
+    fn an_id_that_has_wrapped_is_taken_on_to_the_token() {
+        let (token, seen) = (0xc3 << 56, GenerationId(0x21 << 56));
+        let mut reconciler = settled(Role::Master, token);
+        handle(&mut reconciler, Event::Refused);
+        let actions = handle(&mut reconciler, Event::Seen(Role::Slave, seen));
+        let [Action::Advance(step), Action::Claim(Role::Master, claim)] = actions[..] else {
+            panic!("{actions:?}")
+        };
+        assert!(
+            seen.is_older_than(step.into()) && GenerationId::from(step).is_older_than(claim.into())
+        );
+        assert_eq!(claim, Token(token));
+    }
+
+    #[test]
     fn a_hot_peer_that_was_demoted_claims_equal_again() {
         let mut reconciler = settled(Role::Equal, 3);
         handle(&mut reconciler, Event::Tick);
@@ -491,7 +515,8 @@ mod tests {
                     Action::Settled(_)
                     | Action::LeaseOnly(_)
                     | Action::Restarted
-                    | Action::Newer(_) => {
+                    | Action::Newer(_)
+                    | Action::Advance(_) => {
                         claims.push(action);
                         continue;
                     }

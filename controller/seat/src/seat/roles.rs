@@ -95,6 +95,7 @@ impl Roles {
             reconcile::Action::Settled(role) | reconcile::Action::LeaseOnly(role) => {
                 return self.settle(cx, role);
             }
+            reconcile::Action::Advance(id) => _ = cx.out.send(&request(Role::Slave, id)),
             reconcile::Action::Restarted => {
                 cx.out.report(SeatEvent::SwitchRestarted);
                 return Some(Change::Restarted);
