@@ -86,8 +86,11 @@ impl Builder {
     /// Parses the command line and runs the command.
     pub fn main(self) -> ExitCode {
         let matches = args::matches();
-        let Cli { common, verb } =
-            Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+        let order =
+            matches.subcommand_matches("migrate").map_or(Ok(()), args::Migrate::check_order);
+        let Cli { common, verb } = order
+            .and_then(|()| Cli::from_arg_matches(&matches))
+            .unwrap_or_else(|error| error.exit());
         match execute(common, context::Explicit::of(&matches), verb, self) {
             Ok(()) => ExitCode::SUCCESS,
             Err(failure) => {

@@ -316,11 +316,13 @@ fn parse_request(request: &proto::MigrateRequest) -> Result<MoveRequest, Status>
         let expected = format!("the deadline must be 1 to {MAX_DEADLINE_MS} ms");
         return Err(Status::invalid_argument(expected));
     }
+    let (rule, has_choice) = (parse(&request.rule)?, request.candidates.len() != 1);
     Ok(MoveRequest {
         dpid: parse(&request.dpid)?,
         candidates: request.candidates.iter().copied().map(NodeId).collect(),
         protocol: parse(&request.protocol)?,
-        rule: parse(&request.rule)?,
+        // The other rules would wait for one more answer of the only candidate.
+        rule: if has_choice { rule } else { migration::Rule::First },
         reason: request.reason.clone(),
         deadline_ms,
         nonce: 0,

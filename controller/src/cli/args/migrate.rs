@@ -2,8 +2,9 @@
 
 use super::values::{Node, Switch, node, switch};
 use crate::cli::advice;
-use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::error::ErrorKind;
+use clap::{ArgMatches, Args};
 use migration::{Protocol, Rule};
 use state::MAX_PARALLEL;
 
@@ -39,6 +40,19 @@ pub(in crate::cli) struct Migrate {
 }
 
 impl Migrate {
+    /// Refuses `s1 --candidates 2 3`, in which the 3 would be a second switch.
+    pub(in crate::cli) fn check_order(matches: &ArgMatches) -> Result<(), clap::Error> {
+        let places = |id| Vec::from_iter(matches.indices_of(id).into_iter().flatten());
+        let switches = places("switches");
+        let is_between =
+            |last: &usize| switches.first() < Some(last) && switches.contains(&(last + 1));
+        if places("candidates").iter().any(is_between) {
+            let text = "a word after the candidates would be another switch: separate candidates with commas, as in --candidates 2,3, and name the switches together\n";
+            return Err(clap::Error::raw(ErrorKind::ArgumentConflict, text));
+        }
+        Ok(())
+    }
+
     /// Returns whether the switches move as one operation.
     pub(in crate::cli) fn is_group(&self) -> bool {
         let belong_together = self.atomic || self.tenant.is_some() || self.subtree.is_some();
