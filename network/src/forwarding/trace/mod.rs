@@ -55,12 +55,16 @@ pub struct Exit {
     pub flow: Option<usize>,
 }
 
+/// How a note begins that names what the trace has left out.
+pub const NOT_FOLLOWED: &str = "not followed: ";
 /// Tables that a packet passes at most: Open vSwitch gives up later.
-const MAX_STEPS: usize = 4_096;
+pub(crate) const MAX_STEPS: usize = 4_096;
 /// Buckets that are followed of a group that takes only one.
 const MAX_CHOICES: usize = 8;
-/// Tables and groups within each other, as in Open vSwitch.
-const MAX_RESUBMITS: usize = 64;
+/// Groups, and resubmits to the same or an earlier table, within each other. Open vSwitch drops a packet that needs more.
+pub(crate) const MAX_DEPTH: usize = 64;
+/// Resubmits of any kind that are followed within each other while actions wait behind them. Each takes some of the stack.
+const MAX_NESTED: usize = 320;
 
 /// Traces a packet through these flows and groups, starting at table `first`. Middleboxes are taken to pass every frame.
 pub fn trace(
@@ -78,11 +82,16 @@ pub fn trace(
         trace: Trace::default(),
         written: Vec::new(),
         depth: 0,
+        nested: 0,
+        is_endless: false,
         flow: None,
     };
     let mut packet = packet;
     if run.pass(first, &mut packet) {
         run.carry_out_written(&mut packet);
+    }
+    if run.is_endless {
+        run.trace.exits.clear();
     }
     run.trace
 }
@@ -97,6 +106,9 @@ struct Run<'a> {
     /// The action set.
     written: Vec<Action>,
     depth: usize,
+    nested: usize,
+    /// Whether the switch gives up, and discards the outputs so far too.
+    is_endless: bool,
     /// The flow whose actions run.
     flow: Option<usize>,
 }
@@ -104,19 +116,21 @@ struct Run<'a> {
 impl Run<'_> {
     /// Runs the pipeline; returns whether it ends without a table miss.
     fn pass(&mut self, first: TableId, packet: &mut Packet) -> bool {
-        let mut table = first;
+        let (mut table, mut is_resubmitted) = (first, false);
         loop {
             if self.trace.steps.len() >= MAX_STEPS {
-                self.note(format!("it has passed {MAX_STEPS} tables and may go on for ever"));
+                self.give_up(format!("it has passed {MAX_STEPS} tables and may go on for ever"));
                 return false;
             }
             let found = look_up(self.flows, table, packet);
             self.flow = found.map(|(place, _)| place);
             self.trace.steps.push(Step { table, flow: found.map(|(place, _)| place) });
-            let Some((_, flow)) = found else { return false };
+            let Some((_, flow)) = found else { return is_resubmitted };
             let mut instructions: Vec<&Instruction> = flow.instructions.iter().collect();
             instructions.sort_by_key(|instruction| rank(instruction));
             let mut next = None;
+            // A resubmit that ends the flow needs no recursion.
+            let last = instructions.pop_if(|it| matches!(it, Instruction::ApplyActions(_)));
             for instruction in instructions {
                 match instruction {
                     Instruction::ApplyActions(actions) => self.apply(actions, packet),
@@ -131,6 +145,15 @@ impl Run<'_> {
                         self.note(format!("meter {} may drop it", meter.0));
                     }
                     Instruction::StatTrigger { .. } | Instruction::Unknown { .. } => {}
+                }
+            }
+            if let Some(Instruction::ApplyActions(actions)) = last {
+                let tail = actions.last().and_then(resubmitted_to);
+                self.apply(&actions[..actions.len() - usize::from(tail.is_some())], packet);
+                match tail {
+                    Some(tail) if self.learnt.is_some() => self.resubmit(tail, packet),
+                    Some(tail) if self.descend(tail) => (next, is_resubmitted) = (Some(tail), true),
+                    Some(_) | None => {}
                 }
             }
             match next {
@@ -241,14 +264,31 @@ impl Run<'_> {
             }
             return;
         }
-        if self.depth >= MAX_RESUBMITS {
+        if self.nested >= MAX_NESTED {
             return self
-                .note(format!("it is resubmitted {MAX_RESUBMITS} times and may go on for ever"));
+                .note(format!("{NOT_FOLLOWED}more than {MAX_NESTED} resubmits within each other"));
         }
-        let flow = self.flow;
-        self.depth += 1;
-        self.pass(table, packet);
-        (self.depth, self.flow) = (self.depth - 1, flow);
+        let before = (self.depth, self.nested, self.flow);
+        if self.descend(table) {
+            self.nested += 1;
+            self.pass(table, packet);
+        }
+        (self.depth, self.nested, self.flow) = before;
+    }
+
+    /// Counts a resubmit from the present flow; returns whether the switch follows it.
+    fn descend(&mut self, table: TableId) -> bool {
+        if self.depth >= MAX_DEPTH {
+            self.give_up(format!("it is resubmitted {MAX_DEPTH} times and may go on for ever"));
+            return false;
+        }
+        self.depth += usize::from(self.flow.is_none_or(|flow| table <= self.flows[flow].table_id));
+        true
+    }
+
+    fn give_up(&mut self, why: String) {
+        self.is_endless = true;
+        self.note(why);
     }
 
     fn leave(&mut self, port: PortNo, packet: &Packet) {
@@ -283,8 +323,8 @@ impl Run<'_> {
         let Some(group) = self.groups.iter().find(|group| group.group_id == id) else {
             return self.note(format!("there is no group {}", id.0));
         };
-        if self.depth >= MAX_RESUBMITS {
-            return self.note(format!("group {} is in itself", id.0));
+        if self.depth >= MAX_DEPTH {
+            return self.give_up(format!("group {} is in itself", id.0));
         }
         self.depth += 1;
         match group.kind {
@@ -332,7 +372,7 @@ impl Run<'_> {
     }
 
     fn note_skipped(&mut self, action: &Action) {
-        self.note(format!("not followed: {}", ofctl::actions(std::slice::from_ref(action))));
+        self.note(format!("{NOT_FOLLOWED}{}", ofctl::actions(std::slice::from_ref(action))));
     }
 
     fn note(&mut self, note: String) {
@@ -340,6 +380,12 @@ impl Run<'_> {
             self.trace.notes.push(note);
         }
     }
+}
+
+fn resubmitted_to(action: &Action) -> Option<TableId> {
+    let Action::Nicira(action) = action else { return None };
+    let NiciraAction::ResubmitTable { table, .. } = **action else { return None };
+    (table != TableId::ALL).then_some(table)
 }
 
 /// Returns the flow of a table that takes a packet: the first of those with the highest priority. A conjunctive match has the priority of
@@ -388,7 +434,7 @@ fn look_up<'a>(
 }
 
 /// Returns when an instruction is carried out (OpenFlow 1.3.5 §5.9).
-fn rank(instruction: &Instruction) -> u8 {
+pub(crate) fn rank(instruction: &Instruction) -> u8 {
     match instruction {
         Instruction::Meter(_) | Instruction::StatTrigger { .. } => 0,
         Instruction::ApplyActions(_) => 1,

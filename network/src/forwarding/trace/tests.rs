@@ -87,6 +87,25 @@ fn the_action_set_comes_last_and_a_group_keeps_an_output_out() {
 }
 
 #[test]
+fn only_resubmits_to_the_same_or_an_earlier_table_count_towards_the_limit() {
+    let ports = |flows: Vec<String>| {
+        run(&Vec::from_iter(flows.iter().map(String::as_str)), &[], "in_port=1").1
+    };
+    for behind in ["", ",note:00"] {
+        let next = |table| format!("table={table},actions=resubmit(,{}){behind}", table + 1);
+        let forward = |last: &str| (0..250).map(next).chain([format!("table=250,actions={last}")]);
+        assert_eq!(ports(forward("output:2").collect()), [2]);
+        assert_eq!(ports(forward("resubmit(,0)").collect()), [0; 0], "and the stack is enough");
+        let again = |count: u32| {
+            let next = |n| format!("reg0={n},actions=load:{}->reg0[],resubmit(,0){behind}", n + 1);
+            (0..count).map(next).chain([format!("reg0={count},actions=output:2")]).collect()
+        };
+        assert_eq!((ports(again(64)), ports(again(65))), (vec![2], vec![]));
+    }
+    assert_eq!(ports(vec!["actions=output:2,resubmit(,0)".into()]), [0; 0], "no copy leaves");
+}
+
+#[test]
 fn uncertain_steps_are_noted() {
     let group = ["group_id=1,type=select,bucket=output:3,bucket=output:4"];
     let notes = |flow| run(&[flow], &group, "in_port=1").2.notes;

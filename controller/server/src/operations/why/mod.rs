@@ -9,7 +9,7 @@ use baton_proto::admin as proto;
 use network::Topology;
 use network::declared::{Spec, cookie};
 use network::pipeline::{Stage, Tallies, name_of};
-use network::trace::{Exit, Packet, Step, trace};
+use network::trace::{Exit, NOT_FOLLOWED, Packet, Step, trace};
 use openflow::{
     Action, Dpid, FlowStats, GroupDesc, GroupId, Instruction, MultipartReplyBody,
     MultipartRequestBody, PortNo, TableId, key, nxm, ofctl,
@@ -23,6 +23,7 @@ use tonic::Status;
 const MAX_VISITS: usize = 1_024;
 /// The time to live of a packet that names none.
 const HOP_LIMIT: u8 = 64;
+const DROPPED: &str = "dropped: ";
 
 impl Operations {
     /// Follows a packet through the network.
@@ -41,15 +42,18 @@ impl Operations {
         .await?
         .unwrap_or_default();
         let mut open = VecDeque::from([(first, packet)]);
+        let mut is_lost = true;
         while let Some((dpid, packet)) = open.pop_front() {
             let in_port = packet.get(key::IN_PORT).unwrap_or(PortNo::ANY);
             if !seen.insert((dpid, in_port, tag_of(&packet))) || visits.len() >= MAX_VISITS {
                 continue;
             }
             let (visit, next) = self.visit(&topology, dpid, packet).await?;
+            is_lost &= is_dropped(&visit) || next.len() >= visit.departures.len().max(1);
             visits.push(visit);
             open.extend(next);
         }
+        let verdict = corrected(verdict, &visits, is_lost);
         Ok(proto::WhyReply { answered_by: self.node.id.0, packet: text, visits, verdict })
     }
 
@@ -237,6 +241,30 @@ fn set_tag(packet: &mut Packet, tag: Option<u16>) {
     packet.set(key::VLAN_VID, tag.map_or(0, |vlan| vlan | key::VLAN_PRESENT));
 }
 
+/// Returns the verdict, unless it lets a packet arrive that `is_lost` on all its ways. The check of expectations knows only what is
+/// declared, and the switches have shown all their flows.
+fn corrected(verdict: String, visits: &[proto::Visit], is_lost: bool) -> String {
+    match visits.iter().rfind(|visit| is_dropped(visit)) {
+        Some(last) if is_lost && verdict.starts_with("it arrives") => loss_at(last),
+        Some(_) | None => verdict,
+    }
+}
+
+/// Returns whether a switch drops a packet, whatever the actions do that a trace does not follow.
+fn is_dropped(visit: &proto::Visit) -> bool {
+    matches!(&visit.outcome[..], [outcome] if outcome.starts_with(DROPPED))
+        && !visit.notes.iter().any(|note| note.starts_with(NOT_FOLLOWED))
+}
+
+/// Returns the verdict on a packet that a switch drops.
+fn loss_at(visit: &proto::Visit) -> String {
+    let dpid = &visit.dpid;
+    match visit.decisions.last().filter(|last| !last.flow.is_empty() && last.stage.is_empty()) {
+        Some(last) => format!("the flow {} of switch {dpid} drops it", last.flow),
+        None => format!("switch {dpid} drops it: {}", &visit.outcome[0][DROPPED.len()..]),
+    }
+}
+
 /// Returns why a switch drops a packet.
 fn dropped(decisions: &[proto::Decision]) -> String {
     let decisive = decisions.iter().rfind(|it| {
@@ -265,7 +293,7 @@ fn dropped(decisions: &[proto::Decision]) -> String {
         }
         _ => "no action sends it anywhere".to_owned(),
     };
-    format!("dropped: {why}")
+    format!("{DROPPED}{why}")
 }
 
 fn uses_group(flow: &FlowStats) -> bool {
@@ -284,6 +312,24 @@ fn groups_of(part: MultipartReplyBody) -> Vec<GroupDesc> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_drop_by_a_flow_that_is_not_declared_decides_the_verdict() {
+        let flow = "table=1,icmp actions=drop".to_owned();
+        let mut visit = proto::Visit {
+            dpid: "1".to_owned(),
+            decisions: vec![proto::Decision { table: 1, flow, ..Default::default() }],
+            outcome: vec![dropped(&[])],
+            ..Default::default()
+        };
+        let said = |visit: &proto::Visit, is_lost| {
+            corrected("it arrives".to_owned(), std::slice::from_ref(visit), is_lost)
+        };
+        assert_eq!(said(&visit, true), "the flow table=1,icmp actions=drop of switch 1 drops it");
+        assert_eq!(said(&visit, false), "it arrives", "another copy does");
+        visit.notes.push(format!("{NOT_FOLLOWED}output:reg0[]"));
+        assert_eq!(said(&visit, true), "it arrives");
+    }
 
     #[test]
     fn a_packet_is_read_as_a_match_and_nothing_else() {
