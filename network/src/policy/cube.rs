@@ -95,6 +95,16 @@ impl Cube {
         self
     }
 
+    /// Returns the same without conditions on the bits that `other` asks for.
+    pub(crate) fn without_bits(mut self, other: &Self) -> Self {
+        self.0.retain_mut(|bits| {
+            bits.mask &= !other.get(bits.id).map_or(0, |theirs| theirs.mask);
+            bits.value &= bits.mask;
+            bits.mask != 0
+        });
+        self
+    }
+
     /// Returns the same with conditions on these fields only.
     pub(crate) fn only(mut self, ids: &[FieldId]) -> Self {
         self.0.retain(|bits| ids.contains(&bits.id));

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// Switches by number, and what joins them.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Fabric {
+pub(crate) struct Fabric {
     switches: Arc<[Dpid]>,
     /// Indexed like `switches`.
     hops: Vec<Vec<Hop>>,
@@ -50,7 +50,7 @@ pub(crate) struct Hop {
     /// Where it comes in.
     pub(crate) to: (Dpid, PortNo),
     /// Index of that switch.
-    index: usize,
+    pub(crate) index: usize,
 }
 
 /// By which ports one switch reaches each other on shortest paths.
@@ -73,6 +73,11 @@ impl Fabric {
         let cables = cables.map(|(&end, wire)| (end, wire.peer));
         let others = joined(tree).filter(|((dpid, _), _)| bridged.contains(dpid));
         Self { bridged: bridged.clone(), ..Self::of(cables.chain(others)) }
+    }
+
+    /// Returns the links of the tree alone.
+    pub(super) fn of_tree(tree: &BTreeMap<End, Arc<[End]>>) -> Self {
+        Self::of(joined(tree))
     }
 
     fn of(joined: impl Iterator<Item = (End, End)>) -> Self {
@@ -172,6 +177,36 @@ impl Fabric {
             open.extend(next.map(|&hop| (hop.index, [&path[..], &[hop]].concat())));
         }
         paths
+    }
+
+    /// Returns the switches that have links, in order.
+    pub(crate) fn switches(&self) -> &[Dpid] {
+        &self.switches
+    }
+
+    /// Returns the hops from the switch with this index.
+    pub(crate) fn hops(&self, index: usize) -> &[Hop] {
+        &self.hops[index]
+    }
+
+    /// Returns whether weights may choose among shortest paths.
+    pub(crate) fn weighs_paths(&self) -> bool {
+        !self.trackers.is_empty()
+    }
+
+    /// Returns the hops of all paths to the switch with this index, the nearest first: the index of each one's switch, and its place there.
+    pub(crate) fn toward(&self, end: usize) -> Vec<(usize, usize)> {
+        let left = self.distances(end);
+        let (required, mut all) = (self.required(&left), Vec::new());
+        for &at in &left.order {
+            let only = required.get(&at).map(|way| way.previous);
+            for (place, hop) in self.hops[at].iter().enumerate() {
+                if left.of(hop.index) < left.of(at) && only.is_none_or(|only| only == hop.index) {
+                    all.push((at, place));
+                }
+            }
+        }
+        all
     }
 
     fn distances(&self, start: usize) -> Distances {

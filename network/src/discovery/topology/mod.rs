@@ -16,10 +16,9 @@
 
 mod fabric;
 
-pub(crate) use fabric::{Hop, Routes, mix};
+pub(crate) use fabric::{Fabric, Hop, Routes, mix};
 
 use crate::Link;
-use fabric::Fabric;
 use openflow::{Dpid, PortNo};
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -374,6 +373,11 @@ impl Topology {
     /// Returns at most `limit` unicast paths from one switch to another.
     pub(crate) fn paths(&self, from: Dpid, to: Dpid, limit: usize) -> Vec<Vec<Hop>> {
         self.fabric.paths(from, to, limit)
+    }
+
+    /// Returns the links that frames to known addresses take, and those that floods take.
+    pub(crate) fn fabrics(&self) -> [Fabric; 2] {
+        [self.fabric.clone(), Fabric::of_tree(&self.tree)]
     }
 
     /// Returns a number that differs when the links do.

@@ -1,9 +1,10 @@
 //! The pairs of known hosts that gain or lose access by a change.
 
+use super::grouping::Grouping;
 use super::journeys::Target;
-use super::{End, Fate, Site, between, example};
+use super::{End, Fate, Site, Way, between, example, keep};
 use crate::policy::cube::Cube;
-use crate::policy::rules::search::{Search, Stop};
+use crate::policy::rules::search::Stop;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::ops::ControlFlow;
@@ -30,83 +31,111 @@ pub struct AccessChange {
     pub packet: String,
 }
 
-/// A few seconds.
-const MAX_COMPARISONS: u64 = 200_000_000;
+/// On how many of their ways some packets arrive.
+#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+enum Access {
+    None,
+    Some,
+    All,
+}
+
 const MAX_PAIRS: usize = 10_000;
 
 impl Site<'_> {
     /// Returns what changes if this site becomes `after`, which has the same hosts.
     pub fn changes_to(&self, after: &Site<'_>) -> AccessChanges {
-        let (search, ends, mut pairs) = (Search::new(MAX_COMPARISONS), self.ends(), Vec::new());
-        let served = BTreeSet::from_iter(
-            [self, after].into_iter().flat_map(|it| it.entries.addresses()).map(|(_, it)| it.ip),
-        );
-        let targets = Vec::from_iter(
-            ends.iter().map(|it| (Some(it.0), it.1)).chain(served.into_iter().map(|it| (None, it))),
-        );
-        let all = ends.iter().flat_map(|from| targets.iter().map(move |to| (*from, *to)));
-        for (from, to) in
-            all.filter(|(from, to)| Some(from.0) != to.0 && from.1.is_ipv4() == to.1.is_ipv4())
-        {
-            for (passes, stops, is_gain) in [(after, self, true), (self, after, false)] {
-                match passes.find_stopped_by(stops, &search, from, to) {
-                    ControlFlow::Continue(()) => {}
-                    ControlFlow::Break(Stop::Found(packets)) if pairs.len() < MAX_PAIRS => {
-                        pairs.push(AccessChange {
-                            from: from.1,
-                            to: to.1,
-                            is_gain,
-                            packet: example(&packets),
-                        });
-                    }
-                    ControlFlow::Break(_) => return AccessChanges { pairs, is_cut: true },
-                }
-            }
-        }
-        AccessChanges { pairs, is_cut: false }
+        let mut pairs = Vec::new();
+        [self, after].into_iter().for_each(|site| site.search.renew());
+        let is_cut = self.list_changes(after, &mut pairs).is_break();
+        pairs.sort_by_key(|change| (change.from, change.to, !change.is_gain));
+        AccessChanges { pairs, is_cut }
     }
 
-    /// Searches for packets that arrive here, and not at `other`.
-    fn find_stopped_by(
+    fn list_changes(&self, after: &Site<'_>, all: &mut Vec<AccessChange>) -> ControlFlow<Stop> {
+        let grouping = Grouping::new(&self.search, &[self, after])?;
+        let served = [self, after].into_iter().flat_map(|site| site.entries.addresses());
+        let served = Vec::from_iter(BTreeSet::from_iter(served.map(|(_, address)| address.ip)));
+        let groups = grouping.groups(|_| ());
+        let groups = Vec::from_iter(&groups);
+        grouping.pairs(&self.search, [&groups, &groups], &served, &mut |from, to, pairs| {
+            let found = self.compare(after, from, to)?;
+            for [from, to] in pairs.take_while(|_| found.iter().any(Option::is_some)) {
+                for (packets, is_gain) in found.iter().zip([true, false]) {
+                    let Some(packets) = packets else { continue };
+                    if all.len() >= MAX_PAIRS {
+                        return ControlFlow::Break(Stop::Exhausted);
+                    }
+                    let packet = example(&packets.clone().and(&between(from, to)));
+                    all.push(AccessChange { from, to, is_gain, packet });
+                }
+            }
+            ControlFlow::Continue(())
+        })
+    }
+
+    /// Returns packets of a pair that gain access, and packets that lose it.
+    pub(super) fn compare(
         &self,
-        other: &Site<'_>,
-        search: &Search,
+        after: &Site<'_>,
         from: End<'_>,
         to: Target<'_>,
-    ) -> ControlFlow<Stop> {
-        let [ordinary, _] = search.by_control(between(from.1, to.1));
-        let theirs = other.journeys(search, from, to, &between(from.1, to.1))?;
-        let compare = |packets: Cube| {
-            let theirs = Vec::from_iter(theirs.iter().filter(|it| it.packets.overlaps(&packets)));
-            if theirs.is_empty() {
-                return ControlFlow::Break(Stop::Found(packets));
-            }
-            theirs.iter().flat_map(|it| it.ways.iter().map(move |way| (it, way))).try_for_each(
-                |(it, way)| {
-                    other.follow(
-                        search,
-                        packets.clone().and(&it.packets),
-                        way,
-                        &mut |packets, fate| match fate {
-                            Fate::Stopped(_) => {
-                                ControlFlow::Break(Stop::Found(packets.and(&it.packets)))
-                            }
-                            Fate::Passed(_) => ControlFlow::Continue(()),
-                        },
-                    )
-                },
-            )
-        };
-        for journey in self.journeys(search, from, to, &between(from.1, to.1))? {
-            for packets in ordinary.iter().filter_map(|it| it.intersect(&journey.packets)) {
-                for way in &journey.ways {
-                    self.follow(search, packets.clone(), way, &mut |part, fate| match fate {
-                        Fate::Stopped(_) => ControlFlow::Continue(()),
-                        Fate::Passed(_) => compare(part.and(&packets)),
-                    })?;
+    ) -> ControlFlow<Stop, [Option<Cube>; 2]> {
+        let (ours, theirs) = (self.all_ways(from, to)?, after.all_ways(from, to)?);
+        let mut found = [None, None];
+        if ours == theirs {
+            return ControlFlow::Continue(found);
+        }
+        let [ordinary, _] = self.search.by_control(between(from.1, to.1));
+        for packets in ordinary {
+            for (packets, before) in self.access(&ours, packets)? {
+                for (packets, then) in after.access(&theirs, packets)? {
+                    if then != before {
+                        found[usize::from(then < before)].get_or_insert(packets);
+                    }
                 }
             }
         }
-        ControlFlow::Continue(())
+        ControlFlow::Continue(found)
+    }
+
+    /// Returns each way of a pair, with the packets that may take it.
+    fn all_ways<'s>(
+        &'s self,
+        from: End<'s>,
+        to: Target<'s>,
+    ) -> ControlFlow<Stop, Vec<(Cube, Way<'s>)>> {
+        let journeys = self.journeys(from, to, &between(from.1, to.1))?.into_iter();
+        let ways = journeys.flat_map(|journey| {
+            journey.ways.into_iter().flatten().map(move |way| (journey.packets.clone(), way))
+        });
+        ControlFlow::Continue(ways.collect())
+    }
+
+    /// Divides packets by the access that they have on some ways.
+    fn access(
+        &self,
+        ways: &[(Cube, Way<'_>)],
+        packets: Cube,
+    ) -> ControlFlow<Stop, Vec<(Cube, Access)>> {
+        let mut parts = vec![(packets, None)];
+        for (taking, way) in ways {
+            for (packets, so_far) in std::mem::take(&mut parts) {
+                let Some(shared) = packets.intersect(taking) else {
+                    parts.push((packets, so_far));
+                    continue;
+                };
+                parts.extend(packets.minus(taking).into_iter().map(|rest| (rest, so_far)));
+                self.follow(shared.clone(), way, &mut |part, fate| {
+                    let here = if let Fate::Passed(_) = fate { Access::All } else { Access::None };
+                    let is_mixed = so_far.is_some_and(|so_far| so_far != here);
+                    // The part gets its virtual address back.
+                    let access = if is_mixed { Access::Some } else { here };
+                    keep(&mut parts, (part.and(&shared), Some(access)))
+                })?;
+            }
+        }
+        let known =
+            |(packets, access): (Cube, Option<_>)| (packets, access.unwrap_or(Access::None));
+        ControlFlow::Continue(parts.into_iter().map(known).collect())
     }
 }

@@ -1,16 +1,16 @@
 //! Checks expectations: every packet of an allow must arrive, with its replies, and no packet of a deny may.
 
+use super::grouping::{Conditions, Grouping};
 use super::journeys::{Journey, Target};
-use super::{Check, End, Fate, OF_FRAME, Site, Way, between, example};
+use super::{Check, End, Fate, OF_FRAME, Site, Stage, Way, between, example};
 use crate::packet::ethernet::{IPV4, IPV6};
 use crate::packet::ip::{ICMP, ICMPV6, TCP, ethertype, in_network};
 use crate::policy::cube::Cube;
+use crate::policy::rules::ParsedRule;
 use crate::policy::rules::parse::{in_vlan, port_fields};
-use crate::policy::rules::search::{Search, Stop};
+use crate::policy::rules::search::Stop;
 use crate::policy::rules::selector::Variant;
-use crate::policy::rules::{ParsedList, ParsedRule};
 use ipnet::IpNet;
-use openflow::ofctl::Ports;
 use openflow::{Dpid, FieldId, Match, key};
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -26,7 +26,7 @@ pub enum Outcome {
     Broken(Broken),
     /// It depends on where hosts are that are not known yet.
     UnknownHosts,
-    /// There are too many hosts and rules to tell.
+    /// Rules and flows tell too many hosts or packets apart, and the check could not finish.
     TooLarge,
 }
 
@@ -42,13 +42,14 @@ pub struct Broken {
 /// The check of one expectation.
 struct Checker<'a> {
     site: &'a Site<'a>,
-    search: Search,
     must_pass: bool,
+    /// Whether the receiver may have become unknown, so that its packets are flooded.
+    counts_floods: bool,
     fate: String,
 }
 
-/// A few seconds for each expectation.
-const MAX_COMPARISONS: u64 = 50_000_000;
+/// What looking at some packets costs, in comparisons.
+const PACKETS_COST: u64 = 100;
 /// How the fate of a packet begins that the policy allows.
 const FOR_NOW: &str = "for now, ";
 /// The port of a client that an expectation does not name.
@@ -59,8 +60,13 @@ const SIDES: [[FieldId; 2]; 3] = [
     [key::TCP_SRC.id(), key::TCP_DST.id()],
 ];
 
-/// What [`Checker::anywhere`] returns for packets that must not pass, and for those that must.
-type Anywhere<'a> = [OnceCell<Option<Vec<Check<'a>>>>; 2];
+/// What the checks of all expectations share.
+#[derive(Default)]
+struct Shared<'a> {
+    grouping: Option<Grouping<'a>>,
+    /// What [`Checker::anywhere`] returns for packets that must not pass, and for those that must.
+    anywhere: [OnceCell<Option<Vec<Check<'a>>>>; 2],
+}
 
 impl Broken {
     /// Returns whether the policy allows the packet, and a link, a middlebox or a backend has failed.
@@ -85,12 +91,8 @@ impl Site<'_> {
         let is_beside = |it: &&super::Host| {
             it.addresses.contains(&destination) && self.vlan_of(it) == self.vlan_of(sender)
         };
-        let mut checker = Checker {
-            site: self,
-            search: Search::new(MAX_COMPARISONS),
-            must_pass: true,
-            fate: String::new(),
-        };
+        let mut checker =
+            Checker { site: self, must_pass: true, counts_floods: false, fate: String::new() };
         let variant = Variant { base: packets.without(&OF_FRAME), lists: Vec::new() };
         match checker.check_pair(
             &variant,
@@ -102,18 +104,25 @@ impl Site<'_> {
         }
     }
 
-    /// Returns the outcome of each expectation of the policy.
-    pub fn check(&self) -> Vec<Outcome> {
+    /// Returns the outcome of each expectation of the policy. Each is checked when it is asked for.
+    pub fn check(&self) -> impl Iterator<Item = Outcome> {
         let expectations = self.policy.parsed_expectations(&mut |_| true).unwrap_or_default();
-        let lists = Anywhere::default();
-        expectations.rules.iter().map(|expectation| self.check_one(expectation, &lists)).collect()
+        let mut shared = Shared::default();
+        expectations.rules.into_iter().map(move |rule| self.check_one(&rule, &mut shared))
     }
 
-    fn check_one<'a>(&'a self, expectation: &ParsedRule, lists: &Anywhere<'a>) -> Outcome {
-        let (search, must_pass) = (Search::new(MAX_COMPARISONS), expectation.verdict.allows());
-        let mut checker = Checker { site: self, search, must_pass, fate: String::new() };
-        let anywhere = lists[usize::from(must_pass)].get_or_init(|| checker.anywhere());
-        match checker.check(expectation, anywhere.as_deref().filter(|_| !of_place(expectation))) {
+    fn check_one<'a>(&'a self, expectation: &ParsedRule, shared: &mut Shared<'a>) -> Outcome {
+        self.search.renew();
+        let must_pass = expectation.verdict.allows();
+        let mut checker =
+            Checker { site: self, must_pass, counts_floods: true, fate: String::new() };
+        let anywhere = shared.anywhere[usize::from(must_pass)].get_or_init(|| checker.anywhere());
+        if shared.grouping.is_none() {
+            shared.grouping = Grouping::new(&self.search, &[self]).continue_value();
+        }
+        let Some(grouping) = &shared.grouping else { return Outcome::TooLarge };
+        let anywhere = anywhere.as_deref().filter(|_| !of_place(expectation));
+        match checker.check(expectation, grouping, anywhere) {
             ControlFlow::Continue(true) => Outcome::Holds,
             ControlFlow::Continue(false) => Outcome::UnknownHosts,
             ControlFlow::Break(Stop::Exhausted) => Outcome::TooLarge,
@@ -129,44 +138,52 @@ impl<'a> Checker<'a> {
     fn check(
         &mut self,
         expectation: &ParsedRule,
+        grouping: &Grouping<'a>,
         anywhere: Option<&[Check<'_>]>,
     ) -> ControlFlow<Stop, bool> {
         let (site, mut has_checked) = (self.site, false);
-        let ends = site.ends();
-        let may_be_dropped = self.must_pass
-            && expectation.selector.variants.iter().any(|packets| self.may_drop(packets));
-        let may_send = |(host, _): &&End<'_>| {
-            let names = site.switches.get(&host.place.0).map_or(&() as &dyn Ports, |it| &*it.names);
-            expectation.selector.ports_at(names).is_none_or(|ports| ports.contains(&host.place.1))
+        let may_be_dropped =
+            self.must_pass
+                && expectation.selector.variants.iter().any(|packets| {
+                    site.switches.values().any(|switch| switch.flows.may_drop(packets))
+                });
+        let may_send = |(host, _): End<'_>| {
+            let ports = expectation.selector.ports_at(site.names(host.place.0));
+            ports.is_none_or(|ports| ports.contains(&host.place.1))
         };
+        site.search.spend(grouping.cost())?;
+        let conditions = Conditions::of_rule(expectation);
+        let groups = grouping.groups(|end| (conditions.met_by(end), may_send(end)));
+        let kind_of =
+            |address| (grouping.kind_of(site, address), conditions.met_by_address(address));
         for variant in &expectation.selector.variants {
-            let [far_senders, far_receivers] = [0, 1].map(|side| self.without_host(variant, side));
-            let behind_routers = far_senders
-                .iter()
-                .flat_map(|it| site.neighbours(*it).into_iter().map(|router| (router, *it)));
-            let senders = ends
-                .iter()
-                .copied()
-                .chain(behind_routers)
-                .filter(|it| may_send(&it) && variant.overlaps(&self.side(*it, 0)));
-            let receivers = ends
-                .iter()
-                .filter(|it| variant.overlaps(&self.side(**it, 1)))
-                .map(|it| (Some(it.0), it.1));
-            let (senders, receivers) = (
-                Vec::from_iter(senders),
-                Vec::from_iter(receivers.chain(far_receivers.iter().map(|it| (None, *it)))),
-            );
-            for (from, to) in
-                senders.iter().flat_map(|from| receivers.iter().map(move |to| (*from, *to)))
-            {
-                if Some(from.0) != to.0 && from.1.is_ipv4() == to.1.is_ipv4() {
-                    has_checked |= self.check_pair(variant, from, to)?;
-                }
-            }
-            self.check_routes(variant, &far_senders, &receivers)?;
+            let [far_senders, far_receivers] = [0, 1].map(|side| {
+                let mut kinds = BTreeSet::new();
+                let all = self.without_host(variant, side, grouping).into_iter();
+                Vec::from_iter(all.filter(|address| kinds.insert(kind_of(*address))))
+            });
+            let behind_routers = Vec::from_iter(far_senders.iter().flat_map(|address| {
+                site.neighbours(*address)
+                    .into_iter()
+                    .map(|router| grouping.alone((router, *address)))
+            }));
+            let senders = groups.iter().chain(&behind_routers).filter(|group| {
+                may_send(group.first()) && variant.overlaps(&self.side(group.first(), 0))
+            });
+            let receivers =
+                groups.iter().filter(|group| variant.overlaps(&self.side(group.first(), 1)));
+            let (senders, receivers) = (Vec::from_iter(senders), Vec::from_iter(receivers));
+            let sides = [&senders[..], &receivers];
+            grouping.pairs(&site.search, sides, &far_receivers, &mut |from, to, _| {
+                has_checked |= self.check_pair(variant, from, to)?;
+                ControlFlow::Continue(())
+            })?;
+            let known = receivers.iter().map(|group| (Some(group.first().0), group.first().1));
+            let targets = Vec::from_iter(known.chain(far_receivers.iter().map(|it| (None, *it))));
+            self.check_routes(variant, &far_senders, &targets)?;
             if let Some(checks) = anywhere {
-                has_checked |= self.check_unplaced(variant, checks)? && !may_be_dropped;
+                let variant = with_one_of_each(variant, kind_of);
+                has_checked |= self.check_unplaced(&variant, checks)? && !may_be_dropped;
             }
         }
         ControlFlow::Continue(has_checked)
@@ -178,17 +195,25 @@ impl<'a> Checker<'a> {
         variant: &Variant,
         checks: &[Check<'_>],
     ) -> ControlFlow<Stop, bool> {
-        let all: Vec<Cube> =
-            variant.cubes().flat_map(as_ip).flat_map(|it| self.ordinary(it)).collect();
+        let (site, must_pass) = (self.site, self.must_pass);
+        let all = variant.cubes().flat_map(as_ip).flat_map(|it| ordinary(site, it, must_pass));
         let may_be_apart =
             !self.must_pass && self.site.switches.values().any(|switch| !switch.vlans.is_empty());
-        let mut is_settled = true;
+        let (mut is_settled, each_switch) = (true, self.each_switch());
         for packets in all {
+            site.search.spend(PACKETS_COST)?;
             // A deny may rest on the receiver's switch alone, so only a packet that every switch would treat wrongly counts.
             match self.check_anywhere(packets.clone(), checks) {
                 ControlFlow::Break(Stop::Found(_)) if may_be_apart => is_settled = false,
                 outcome => {
                     outcome?;
+                    // A switch that lets a denied packet pass may be the only one on its way.
+                    for own in &each_switch {
+                        match self.check_anywhere(packets.clone(), own) {
+                            ControlFlow::Break(Stop::Found(_)) => is_settled = false,
+                            outcome => outcome?,
+                        }
+                    }
                     continue;
                 }
             }
@@ -202,13 +227,23 @@ impl<'a> Checker<'a> {
         ControlFlow::Continue(is_settled)
     }
 
-    /// Returns whether a declared flow of some switch may drop some of these packets.
-    fn may_drop(&self, packets: &Variant) -> bool {
-        let flows = self.site.switches.values().flat_map(|switch| &switch.flows.0.rules);
-        let drops = flows.filter(|flow| !flow.verdict.allows());
-        drops
-            .flat_map(|flow| &flow.selector.variants)
-            .any(|dropped| packets.overlaps(&dropped.base))
+    /// Returns the different checks of single switches, for packets that must not pass.
+    fn each_switch(&self) -> Vec<Vec<Check<'a>>> {
+        let (site, mut seen) = (self.site, BTreeSet::new());
+        let switches = site.switches.keys().filter(|_| !self.must_pass);
+        let switches = switches.filter(|dpid| seen.insert(site.paths().digest_of(**dpid)));
+        let own = |&dpid| {
+            let flows = &site.switches[&dpid].flows;
+            let rules = site.paths().rules_of(dpid).into_iter().flat_map(|list| {
+                [
+                    Stage::Early(&flows.early),
+                    Stage::Rules { list, for_port: &[], is_trusted: false },
+                ]
+            });
+            let stages = rules.chain([Stage::Flows(flows)]);
+            stages.map(|stage| Check { dpid, stage, frame: Cube::any() }).collect()
+        };
+        switches.map(own).collect()
     }
 
     /// Returns the packets from, or to, the network of each gateway.
@@ -233,35 +268,21 @@ impl<'a> Checker<'a> {
             .map_or(packets.clone(), |vlan| packets.and(&in_vlan(vlan)))
     }
 
-    /// Leaves out control packets. A packet that must pass comes from a client's port, and ICMP means a ping.
-    fn ordinary(&self, mut packets: Cube) -> Vec<Cube> {
-        if self.must_pass {
-            let source = port_fields(&packets)
-                .map(|[source, _]| source)
-                .filter(|it| packets.value(*it).is_none());
-            packets = source.map_or(packets.clone(), |source| packets.with(source, EPHEMERAL));
-            let has_protocol = packets.value(key::IP_PROTO).is_some();
-            let ping = pings()
-                .into_iter()
-                .find_map(|[request, _]| packets.intersect(&request).filter(|_| has_protocol));
-            packets = ping.unwrap_or(packets);
-        }
-        let [others, _] = self.search.by_control(packets);
-        others
-    }
-
     /// Returns addresses without a known host that stand for one side of some packets: one for each network that they name or that a
     /// route leads to, and the virtual addresses and groups that they name.
-    fn without_host(&self, variant: &Variant, side: usize) -> BTreeSet<IpAddr> {
+    fn without_host(
+        &self,
+        variant: &Variant,
+        side: usize,
+        known: &Grouping<'_>,
+    ) -> BTreeSet<IpAddr> {
         let (site, named) =
             (self.site, Vec::from_iter(variant.conditions().filter_map(|it| network_of(it, side))));
         let is_named = |network: &IpNet| named.iter().any(|it| it.contains(network));
         let own = site.policy.routing.gateways.iter().map(|it| it.address.trunc());
-        let known = Vec::from_iter(site.ends().into_iter().map(|it| IpNet::from(it.1)));
         // A network that has gateways or hosts in it means those.
         let far = named.iter().copied().filter(|it| {
-            !own.clone().any(|own| it.contains(&own) && own != *it)
-                && !known.iter().any(|host| it.contains(host))
+            !own.clone().any(|own| it.contains(&own) && own != *it) && !known.has_host_in(it)
         });
         let routed = site.policy.routing.routes.iter().map(|it| it.to).filter(is_named);
         let served =
@@ -278,7 +299,7 @@ impl<'a> Checker<'a> {
     fn check_routes(
         &mut self,
         variant: &Variant,
-        senders: &BTreeSet<IpAddr>,
+        senders: &[IpAddr],
         receivers: &[Target<'_>],
     ) -> ControlFlow<Stop> {
         let site = self.site;
@@ -288,7 +309,7 @@ impl<'a> Checker<'a> {
         for (from, (host, to)) in real.flat_map(|to| {
             senders.iter().filter(|it| it.is_ipv4() == to.1.is_ipv4()).map(|from| (*from, *to))
         }) {
-            self.search.spend(1 + site.policy.routing.routes.len() as u64)?;
+            site.search.spend(1 + site.policy.routing.routes.len() as u64)?;
             let lost = [(from, to)]
                 .into_iter()
                 .chain(host.map(|_| (to, from)))
@@ -306,8 +327,8 @@ impl<'a> Checker<'a> {
     fn check_pair(
         &mut self,
         variant: &Variant,
-        from: End<'_>,
-        to: Target<'_>,
+        from: End<'a>,
+        to: Target<'a>,
     ) -> ControlFlow<Stop, bool> {
         let pair = self
             .side(from, 0)
@@ -321,8 +342,8 @@ impl<'a> Checker<'a> {
         };
         let mut is_known = false;
         for packets in variant.cubes().map(|it| it.without(&OF_FRAME).and(&between(from.1, to.1))) {
-            let all = self.ordinary(packets.clone());
-            for journey in self.site.journeys(&self.search, from, to, &packets)? {
+            let all = ordinary(self.site, packets.clone(), self.must_pass);
+            for journey in self.site.journeys(from, to, &packets)? {
                 is_known = true;
                 for packets in all.iter().filter_map(|it| it.intersect(&journey.packets)) {
                     // The packet that is shown has its virtual address.
@@ -337,16 +358,25 @@ impl<'a> Checker<'a> {
     }
 
     fn check_journey(&mut self, journey: &Journey<'_>, packets: &Cube) -> ControlFlow<Stop> {
-        let Self { site, search, must_pass, fate } = self;
-        for way in &journey.ways {
-            site.follow(search, packets.clone(), way, &mut |packets, outcome| {
+        let &mut Self { site, must_pass, counts_floods, ref mut fate } = self;
+        let back = if must_pass { site.ways_back(journey)? } else { Vec::new() };
+        // The gateway asks for a receiver that has become unknown, so a routed packet does not depend on a flood.
+        let is_routed = journey.ends.as_ref().is_some_and(|it| site.is_routed(it.0, it.1));
+        let [known, floods] = &journey.ways;
+        let floods = floods.iter().filter(|_| counts_floods && !(must_pass && is_routed));
+        for (way, is_flood) in known.iter().map(|it| (it, false)).chain(floods.map(|it| (it, true)))
+        {
+            site.follow(packets.clone(), way, &mut |packets, outcome| {
                 let (packets, why) = match outcome {
-                    Fate::Stopped(_) if !*must_pass => return ControlFlow::Continue(()),
+                    Fate::Stopped(_) if !must_pass => return ControlFlow::Continue(()),
                     Fate::Stopped(why) => (packets, why),
-                    Fate::Passed(_) if !*must_pass => (packets, "it arrives".to_owned()),
-                    Fate::Passed(_) if journey.fault.is_some() => return ControlFlow::Continue(()),
+                    Fate::Passed(_) if !must_pass => (packets, "it arrives".to_owned()),
+                    // The first reply makes the receiver known, and the sender tries again.
+                    Fate::Passed(_) if is_flood || journey.fault.is_some() => {
+                        return ControlFlow::Continue(());
+                    }
                     Fate::Passed(tracking) => {
-                        match stopped_reply(site, search, &packets, &journey.back, &tracking)? {
+                        match stopped_reply(site, &packets, &back, &tracking)? {
                             Some((request, why)) => {
                                 (request, format!("it arrives, but not its reply: {why}"))
                             }
@@ -354,16 +384,23 @@ impl<'a> Checker<'a> {
                         }
                     }
                 };
-                *fate = why;
+                *fate = if is_flood {
+                    format!("{why} when it is flooded to a silent host")
+                } else {
+                    why
+                };
                 ControlFlow::Break(Stop::Found(packets))
             })?;
         }
-        if let Some(why) = journey.fault.as_ref().filter(|_| *must_pass) {
+        if let Some(why) = journey.fault.as_ref().filter(|_| must_pass) {
             *fate = format!("{FOR_NOW}{why}");
             return ControlFlow::Break(Stop::Found(packets.clone()));
         }
-        journey.resolutions.iter().filter(|_| *must_pass).try_for_each(|(messages, way)| {
-            site.follow(search, messages.clone(), way, &mut |_, outcome| match outcome {
+        let Some(&(from, to, _)) = journey.ends.as_ref().filter(|_| must_pass) else {
+            return ControlFlow::Continue(());
+        };
+        site.resolutions(from, to)?.into_iter().try_for_each(|(messages, way)| {
+            site.follow(messages, &way, &mut |_, outcome| match outcome {
                 Fate::Passed(_) => ControlFlow::Continue(()),
                 Fate::Stopped(why) => {
                     *fate = format!(
@@ -378,70 +415,96 @@ impl<'a> Checker<'a> {
     /// Returns every different list, if the outcome does not depend on where hosts are.
     fn anywhere(&self) -> Option<Vec<Check<'a>>> {
         let site = self.site;
-        let is_placed = |list: &ParsedList| list.rules.iter().any(of_place);
+        let is_placed = |check: &Check<'_>| match check.stage {
+            Stage::Rules { list, .. } => list.rules.iter().any(of_place),
+            Stage::Flows(flows) => flows.runs().flatten().any(of_place),
+            Stage::Early(_) => false,
+        };
         let rules = site.policy.lists.iter().filter_map(|assigned| {
             let dpid = *assigned.switches.keys().next()?;
-            Some(Check {
-                dpid,
-                list: site.policy.rules_of(dpid)?,
-                is_flows: false,
-                frame: Cube::any(),
-                is_trusted: false,
-            })
+            let list = site.policy.rules_of(dpid)?;
+            Some((dpid, Stage::Rules { list, for_port: &[], is_trusted: false }))
         });
-        let flows = site
-            .switches
-            .keys()
-            .filter_map(|dpid| site.flows_of(*dpid, Cube::any()))
-            .filter(|_| !self.must_pass);
-        let checks: Vec<Check<'_>> = rules.chain(flows).collect();
+        let mut digests = BTreeSet::from([0]);
+        let flows = site.switches.iter().filter(|_| !self.must_pass);
+        let flows = flows.filter(|(_, switch)| digests.insert(switch.flows.digest));
+        let all = rules.chain(flows.map(|(dpid, switch)| (*dpid, Stage::Flows(&switch.flows))));
+        let checks =
+            Vec::from_iter(all.map(|(dpid, stage)| Check { dpid, stage, frame: Cube::any() }));
         let is_unknown = self.must_pass
             && site.switches.keys().any(|dpid| site.policy.rules_of(*dpid).is_none())
             && !checks.is_empty();
-        (!is_unknown && !checks.iter().any(|it| is_placed(it.list))).then_some(checks)
+        (!is_unknown && !checks.iter().any(is_placed)).then_some(checks)
     }
 
     fn check_anywhere(&mut self, packets: Cube, checks: &[Check<'_>]) -> ControlFlow<Stop> {
-        let Self { site, search, must_pass, fate } = self;
+        let Self { site, must_pass, fate, .. } = self;
         if !*must_pass {
             "no rule denies it".clone_into(fate);
-            return site.pass(
-                search,
-                packets,
-                checks,
-                &[],
-                &mut |packets, outcome| match outcome {
-                    Fate::Passed(_) => ControlFlow::Break(Stop::Found(packets)),
-                    Fate::Stopped(_) => ControlFlow::Continue(()),
-                },
-            );
+            return site.pass(packets, checks, &[], &mut |packets, outcome| match outcome {
+                Fate::Passed(_) => ControlFlow::Break(Stop::Found(packets)),
+                Fate::Stopped(_) => ControlFlow::Continue(()),
+            });
         }
-        denied_by_all(site, search, packets, checks, fate)
+        denied_by_all(site, packets, checks, fate)
     }
+}
+
+/// Leaves out control packets. A packet that must pass comes from a client's port, and ICMP means a ping.
+fn ordinary(site: &Site<'_>, mut packets: Cube, must_pass: bool) -> Vec<Cube> {
+    if must_pass {
+        let source = port_fields(&packets)
+            .map(|[source, _]| source)
+            .filter(|it| packets.value(*it).is_none());
+        packets = source.map_or(packets.clone(), |source| packets.with(source, EPHEMERAL));
+        let has_protocol = packets.value(key::IP_PROTO).is_some();
+        let ping = pings()
+            .into_iter()
+            .find_map(|[request, _]| packets.intersect(&request).filter(|_| has_protocol));
+        packets = ping.unwrap_or(packets);
+    }
+    let [others, _] = site.search.by_control(packets);
+    others
+}
+
+/// Returns a variant whose lists keep only the first address of each kind.
+fn with_one_of_each<K: Ord>(variant: &Variant, kind_of: impl Fn(IpAddr) -> K) -> Variant {
+    let mut variant = variant.clone();
+    for list in &mut variant.lists {
+        let mut kinds = BTreeSet::new();
+        list.retain(|cube| {
+            let single = |side| {
+                let address = network_of(cube, side)?.addr();
+                let own = Cube::side(address.into(), side);
+                (own.clone().and(cube) == own && cube.clone().and(&own) == *cube)
+                    .then(|| (side, kind_of(address)))
+            };
+            single(0).or_else(|| single(1)).is_none_or(|kind| kinds.insert(kind))
+        });
+    }
+    variant
 }
 
 fn denied_by_all(
     site: &Site<'_>,
-    search: &Search,
     packets: Cube,
     checks: &[Check<'_>],
     fate: &mut String,
 ) -> ControlFlow<Stop> {
     let Some((first, rest)) = checks.split_at_checked(1) else { return ControlFlow::Continue(()) };
-    site.pass(search, packets, first, &[], &mut |packets, outcome| match outcome {
+    site.pass(packets, first, &[], &mut |packets, outcome| match outcome {
         Fate::Passed(_) => ControlFlow::Continue(()),
         Fate::Stopped(why) if rest.is_empty() => {
             *fate = why;
             ControlFlow::Break(Stop::Found(packets))
         }
-        Fate::Stopped(_) => denied_by_all(site, search, packets, rest, fate),
+        Fate::Stopped(_) => denied_by_all(site, packets, rest, fate),
     })
 }
 
 /// Returns a request among `packets` whose reply is stopped, and why. TCP and pings need replies.
 fn stopped_reply(
     site: &Site<'_>,
-    search: &Search,
     packets: &Cube,
     back: &[Way<'_>],
     tracking: &[Dpid],
@@ -451,22 +514,22 @@ fn stopped_reply(
         let Some(requests) = packets.intersect(&request) else { continue };
         for way in back {
             // A switch that trusts its neighbour needs no state of its own.
-            let is_open = |check: &Check<'_>| !check.is_flows && tracking.contains(&check.dpid);
+            let is_open = |check: &Check<'_>| {
+                !matches!(check.stage, Stage::Flows(_)) && tracking.contains(&check.dpid)
+            };
             let way =
                 way.clone().map(|checks| checks.into_iter().filter(|it| !is_open(it)).collect());
             let mut reason = String::new();
-            let found = site.follow(
-                search,
-                requests.swapped(&SIDES).and(&reply),
-                &way,
-                &mut |packets, fate| match fate {
-                    Fate::Passed(_) => ControlFlow::Continue(()),
-                    Fate::Stopped(why) => {
-                        reason = why;
-                        ControlFlow::Break(Stop::Found(packets))
+            let found =
+                site.follow(requests.swapped(&SIDES).and(&reply), &way, &mut |packets, fate| {
+                    match fate {
+                        Fate::Passed(_) => ControlFlow::Continue(()),
+                        Fate::Stopped(why) => {
+                            reason = why;
+                            ControlFlow::Break(Stop::Found(packets))
+                        }
                     }
-                },
-            );
+                });
             if let ControlFlow::Break(Stop::Found(replies)) = found {
                 return ControlFlow::Continue(Some((
                     replies.swapped(&SIDES).and(&request),

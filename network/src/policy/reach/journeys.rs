@@ -1,27 +1,27 @@
 //! The ways of packets from a host to an address: through the gateway, virtual addresses, chains and groups.
 
-use super::{Check, End, Host, Site, Way, between};
+use super::paths::Arrival;
+use super::{Check, End, Host, Site, Stage, Way, between};
+use crate::GATEWAY_MAC;
 use crate::entries::{Address, Class, SERVICE_MAC};
-use crate::hosts::transit::paths_between_ports;
 use crate::packet::ethernet::ARP;
 use crate::packet::ip::ICMPV6;
 use crate::packet::resolution::{ADVERTISEMENT, SOLICITATION};
 use crate::policy::cube::Cube;
 use crate::policy::rules::parse::in_vlan;
-use crate::policy::rules::search::{Search, Stop};
-use crate::{GATEWAY_MAC, Transit};
+use crate::policy::rules::search::Stop;
 use openflow::{Dpid, PortNo, key};
 use std::net::IpAddr;
 use std::ops::ControlFlow;
 
-/// Some packets, and all that they and their replies meet.
+/// Some packets, and all that they meet.
 #[derive(Default)]
 pub(super) struct Journey<'a> {
     pub(super) packets: Cube,
-    pub(super) ways: Vec<Way<'a>>,
-    pub(super) back: Vec<Way<'a>>,
-    /// The ARP or neighbour messages that must pass first, each with its way.
-    pub(super) resolutions: Vec<(Cube, Way<'a>)>,
+    /// The ways to a known receiver, and the further ones that a flood takes.
+    pub(super) ways: [Vec<Way<'a>>; 2],
+    /// The sender and the receiver, if that may answer, and the switches of the middleboxes between them.
+    pub(super) ends: Option<(End<'a>, End<'a>, Vec<Dpid>)>,
     /// What stops them for now, and is no part of the policy: a deny must not rest on it.
     pub(super) fault: Option<String>,
 }
@@ -31,25 +31,30 @@ pub(super) type Target<'a> = (Option<&'a Host>, IpAddr);
 
 /// What finding the ways of a pair costs, in comparisons.
 const PAIR_COST: u64 = 500;
+/// The same for each switch on a way.
+const HOP_COST: u64 = 20;
 
 impl Site<'_> {
     /// Returns the journeys of packets from one address to another; none if the receiver is not known.
-    pub(super) fn journeys(
-        &self,
-        search: &Search,
-        from: End<'_>,
-        (host, address): Target<'_>,
+    pub(super) fn journeys<'s>(
+        &'s self,
+        from: End<'s>,
+        (host, address): Target<'s>,
         packets: &Cube,
-    ) -> ControlFlow<Stop, Vec<Journey<'_>>> {
-        search.spend(PAIR_COST)?;
+    ) -> ControlFlow<Stop, Vec<Journey<'s>>> {
+        self.search.spend(PAIR_COST)?;
         let stopped = |why| {
-            vec![Journey { packets: packets.clone(), ways: vec![Err(why)], ..Journey::default() }]
+            vec![Journey {
+                packets: packets.clone(),
+                ways: [vec![Err(why)], Vec::new()],
+                ..Journey::default()
+            }]
         };
         let (routing, mut all) = (&self.policy.routing, Vec::new());
         let served = Vec::from_iter(self.entries.addresses().filter(|(_, it)| it.ip == address));
         for ([_, name], it) in &served {
             if let Some(packets) = packets.intersect(&it.requests()) {
-                all.extend(self.translated(search, from, (name, it), &packets)?);
+                all.extend(self.translated(from, (name, it), &packets)?);
             }
         }
         ControlFlow::Continue(
@@ -79,10 +84,9 @@ impl Site<'_> {
                         .filter(is_member)
                         .filter(|it| *it != from.0 && self.vlan_of(it) == Some(group.vlan))
                     {
-                        let one_way =
-                            |it| Journey { back: Vec::new(), resolutions: Vec::new(), ..it };
+                        let one_way = |it| Journey { ends: None, ..it };
                         all.extend(
-                            self.steered(search, from, (member, address), packets)?
+                            self.steered(from, (member, address), packets)?
                                 .into_iter()
                                 .map(one_way),
                         );
@@ -94,7 +98,7 @@ impl Site<'_> {
                         || self.within_reach(from.0, self.neighbours(address)),
                         |host| vec![host],
                     ) {
-                        all.extend(self.steered(search, from, (host, address), packets)?);
+                        all.extend(self.steered(from, (host, address), packets)?);
                     }
                     all
                 }
@@ -146,16 +150,15 @@ impl Site<'_> {
     }
 
     /// The client's switch judges a packet with the virtual address, and then all judge it with that of its backend.
-    fn translated(
-        &self,
-        search: &Search,
-        from: End<'_>,
+    fn translated<'s>(
+        &'s self,
+        from: End<'s>,
         (name, address): (&str, &Address),
         packets: &Cube,
-    ) -> ControlFlow<Stop, Vec<Journey<'_>>> {
+    ) -> ControlFlow<Stop, Vec<Journey<'s>>> {
         let (mut all, mut first) =
             (Vec::new(), self.at_own_switch(from.0, &Host { mac: SERVICE_MAC, ..from.0.clone() }));
-        first.retain(|check| !check.is_flows);
+        first.retain(|check| !matches!(check.stage, Stage::Flows(_)));
         let backends = address.backends.iter().filter(|(_, it)| it.weight > 0);
         let backends =
             Vec::from_iter(backends.filter_map(|(ip, _)| Some((self.neighbour(*ip)?, *ip))));
@@ -168,10 +171,8 @@ impl Site<'_> {
             } else {
                 from.1
             }));
-            for mut journey in
-                self.steered(search, from, (host, ip), &packets.clone().and(&translation))?
-            {
-                for checks in journey.ways.iter_mut().flatten() {
+            for mut journey in self.steered(from, (host, ip), &packets.clone().and(&translation))? {
+                for checks in journey.ways.iter_mut().flatten().flatten() {
                     checks.iter_mut().for_each(|it| it.frame = it.frame.clone().and(&seen));
                     checks.splice(..0, first.clone());
                 }
@@ -188,13 +189,12 @@ impl Site<'_> {
     }
 
     /// Divides packets by their class.
-    fn steered(
-        &self,
-        search: &Search,
-        from: End<'_>,
-        to: End<'_>,
+    fn steered<'s>(
+        &'s self,
+        from: End<'s>,
+        to: End<'s>,
         packets: &Cube,
-    ) -> ControlFlow<Stop, Vec<Journey<'_>>> {
+    ) -> ControlFlow<Stop, Vec<Journey<'s>>> {
         let (mut all, mut rest) = (Vec::new(), vec![packets.clone()]);
         let frames = Cube::any().with(key::ETH_SRC, from.0.mac).with(key::ETH_DST, to.0.mac);
         for class in self.entries.classes().flat_map(|(_, it)| it) {
@@ -204,25 +204,27 @@ impl Site<'_> {
                     .filter(|it| it.overlaps(&frames))
                     .map(|it| it.without(&super::OF_FRAME))
                 {
-                    search.spend(PAIR_COST + rest.len() as u64)?;
+                    self.search.spend(PAIR_COST + rest.len() as u64)?;
                     for part in Vec::from_iter(rest.extract_if(.., |it| it.overlaps(&cube))) {
                         rest.extend(part.minus(&cube));
-                        all.push(self.journey(from, to, part.and(&cube), Some((class, side))));
+                        all.push(self.journey(from, to, part.and(&cube), Some((class, side)))?);
                     }
                 }
             }
         }
-        all.extend(rest.into_iter().map(|packets| self.journey(from, to, packets, None)));
+        for packets in rest {
+            all.push(self.journey(from, to, packets, None)?);
+        }
         ControlFlow::Continue(all)
     }
 
-    fn journey(
-        &self,
-        from: End<'_>,
-        to: End<'_>,
+    fn journey<'s>(
+        &'s self,
+        from: End<'s>,
+        to: End<'s>,
         packets: Cube,
         class: Option<(&Class, usize)>,
-    ) -> Journey<'_> {
+    ) -> ControlFlow<Stop, Journey<'s>> {
         let tags = class.and_then(|(it, _)| it.tags.as_ref()?.values().next());
         let switch_of = |tag: &u16| {
             self.entries.hops().find(|(_, hop)| hop.tag == *tag).map(|(_, hop)| hop.function.dpid)
@@ -234,14 +236,24 @@ impl Site<'_> {
         let mut fault = class.and_then(|(it, _)| {
             Some(format!("its chain {} is cut: {}", it.name, it.fault.as_ref()?))
         });
-        let ways = self.ways(from, to, &boxes, &mut fault);
-        boxes.reverse();
-        let back = self.ways(to, from, &boxes, &mut fault);
-        Journey { packets, ways, back, resolutions: self.resolutions(from, to), fault }
+        let ways = self.ways(from, to, &boxes, &mut fault)?;
+        ControlFlow::Continue(Journey { packets, ways, ends: Some((from, to, boxes)), fault })
     }
 
-    /// Hosts ask each other for their Ethernet addresses, or each asks the gateway.
-    fn resolutions(&self, from: End<'_>, to: End<'_>) -> Vec<(Cube, Way<'_>)> {
+    /// Returns the ways of the replies. Their receiver has just sent, so they are not flooded.
+    pub(super) fn ways_back(&self, journey: &Journey<'_>) -> ControlFlow<Stop, Vec<Way<'_>>> {
+        let Some((from, to, boxes)) = &journey.ends else { return ControlFlow::Continue(vec![]) };
+        let boxes = Vec::from_iter(boxes.iter().rev().copied());
+        self.ways(*to, *from, &boxes, &mut None).map_continue(|[known, _]| known)
+    }
+
+    /// Returns the ARP or neighbour messages that must pass first, each with its way. Hosts ask each other for their Ethernet addresses,
+    /// or each asks the gateway.
+    pub(super) fn resolutions(
+        &self,
+        from: End<'_>,
+        to: End<'_>,
+    ) -> ControlFlow<Stop, Vec<(Cube, Way<'_>)>> {
         let (mut all, is_routed) = (Vec::new(), self.is_routed(from, to));
         for (sender, receiver, is_reply) in [(from, to, false), (to, from, true)] {
             let hop = self
@@ -266,19 +278,21 @@ impl Site<'_> {
                 match is_routed {
                     true => vec![Ok(self
                         .at_own_switch(sender.0, &Host { mac: GATEWAY_MAC, ..sender.0.clone() }))],
-                    false => self.ways(sender, receiver, &[], &mut None),
+                    false => self
+                        .ways(sender, receiver, &[], &mut None)
+                        .map_continue(|[known, _]| known)?,
                 };
             all.extend(ways.into_iter().map(|way| (packets.clone(), way)));
         }
-        all
+        ControlFlow::Continue(all)
     }
 
     fn at_own_switch(&self, from: &Host, to: &Host) -> Vec<Check<'_>> {
-        let here = Transit { dpid: from.place.0, in_port: from.place.1, out_port: PortNo::ANY };
+        let here = Arrival { dpid: from.place.0, in_port: from.place.1, trusts: false };
         self.way(&[here], [from, to], [self.vlan_of(from).unwrap_or(0); 2], false)
     }
 
-    fn is_routed(&self, from: End<'_>, to: End<'_>) -> bool {
+    pub(super) fn is_routed(&self, from: End<'_>, to: End<'_>) -> bool {
         let network = |address| self.policy.routing.gateway_of(address);
         let is_remote = |(host, address): End<'_>| {
             !host.addresses.contains(&address) && !address.is_multicast()
@@ -288,16 +302,18 @@ impl Site<'_> {
             || network(from.1).zip(network(to.1)).is_some_and(|(a, b)| a != b)
     }
 
-    /// Returns the different ways from one host to another, by the switches of some middleboxes.
+    /// Returns the different ways from one host to another, by the switches of some middleboxes: those to a known receiver,
+    /// and the further ones of a flood.
     fn ways(
         &self,
         from: End<'_>,
         to: End<'_>,
         boxes: &[Dpid],
         fault: &mut Option<String>,
-    ) -> Vec<Way<'_>> {
+    ) -> ControlFlow<Stop, [Vec<Way<'_>>; 2]> {
+        let none = |why| ControlFlow::Continue([vec![Err(why)], Vec::new()]);
         let (Some(first), Some(last)) = (self.vlan_of(from.0), self.vlan_of(to.0)) else {
-            return vec![Err("a port does not take the frames of its host".to_owned())];
+            return none("a port does not take the frames of its host".to_owned());
         };
         let leads = |(host, address): End<'_>, vlan| {
             self.policy
@@ -306,47 +322,43 @@ impl Site<'_> {
                 .any(|(hop, it)| host.addresses.contains(&hop) && it.vlan == vlan)
         };
         if first != last && !(leads(from, first) && leads(to, last)) {
-            return vec![Err(format!("no gateway routes from VLAN {first} to VLAN {last}"))];
+            return none(format!("no gateway routes from VLAN {first} to VLAN {last}"));
         }
-        let end = |(dpid, in_port)| Transit { dpid, in_port, out_port: PortNo::ANY };
-        let (mut paths, mut at) = (vec![vec![end(from.0.place)]], from.0.place.0);
+        let (mut at, in_port) = from.0.place;
+        let mut paths = [vec![vec![Arrival { dpid: at, in_port, trusts: false }]], Vec::new()];
         for &next in boxes.iter().chain([&to.0.place.0]) {
-            let legs = paths_between_ports(self.topology, (at, PortNo::ANY), (next, PortNo::ALL))
-                .unwrap_or_else(|_| {
-                    fault.get_or_insert(format!("no link leads from switch {at} to switch {next}"));
-                    vec![[at, next].map(|dpid| end((dpid, PortNo::ANY))).into()]
-                });
-            // Each path of each leg is in some way.
-            let count = paths.len().max(legs.len());
-            paths = paths
-                .iter()
-                .cycle()
-                .zip(legs.iter().cycle())
-                .take(count)
-                .map(|(path, leg)| [path, &leg[1..]].concat())
-                .collect();
+            let mut legs = self.paths().between(&self.search, at, next)?;
+            if legs[0].is_empty() {
+                fault.get_or_insert(format!("no link leads from switch {at} to switch {next}"));
+                let trusts = self.policy.trusts(next, at);
+                legs[0].push(vec![Arrival { dpid: next, in_port: PortNo::ANY, trusts }]);
+            }
+            // Only the last leg can be flooded, since the others lead to a switch.
+            let [so_far, _] = std::mem::take(&mut paths);
+            for (longer, legs) in paths.iter_mut().zip(&legs) {
+                for (path, leg) in
+                    so_far.iter().flat_map(|it| legs.iter().map(move |leg| (it, leg)))
+                {
+                    self.search.spend(HOP_COST * (path.len() + leg.len()) as u64)?;
+                    longer.push([&path[..], leg].concat());
+                }
+            }
             at = next;
         }
-        let mut ways =
-            Vec::from_iter(paths.iter().map(|path| {
-                self.way(path, [from.0, to.0], [first, last], self.is_routed(from, to))
-            }));
-        let is_same = |a: &Check<'_>, b: &Check<'_>| {
-            std::ptr::eq(a.list, b.list) && a.is_trusted == b.is_trusted
-        };
-        ways.dedup_by(|a, b| a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(a, b)));
-        ways.into_iter().map(Ok).collect()
+        let is_routed = self.is_routed(from, to);
+        let way = |path: &Vec<_>| Ok(self.way(path, [from.0, to.0], [first, last], is_routed));
+        ControlFlow::Continue(paths.map(|paths| paths.iter().map(way).collect()))
     }
 
     fn way(
         &self,
-        path: &[Transit],
+        path: &[Arrival],
         [from, to]: [&Host; 2],
         [first, last]: [u16; 2],
         is_routed: bool,
     ) -> Vec<Check<'_>> {
         let mut checks = Vec::new();
-        for (hop, &Transit { dpid, in_port, .. }) in path.iter().enumerate() {
+        for (hop, &Arrival { dpid, in_port, trusts }) in path.iter().enumerate() {
             let (src, dst, tag) = match (hop, is_routed) {
                 (0, true) => (from.mac, GATEWAY_MAC, from.tag.unwrap_or(0)),
                 (0, false) => (from.mac, to.mac, from.tag.unwrap_or(0)),
@@ -359,20 +371,28 @@ impl Site<'_> {
                     .with(key::ETH_SRC, src)
                     .with(key::ETH_DST, dst)
             };
-            if let Some(list) = self.policy.rules_of(dpid) {
-                let is_trusted = hop > 0
-                    && (is_routed || list.is_stateful())
-                    && self.policy.trusts(dpid, path[hop - 1].dpid);
+            let flows = self.flows(dpid);
+            if let Some(list) = self.paths().rules_of(dpid) {
+                if let Some(flows) = flows.filter(|flows| !flows.early.is_empty()) {
+                    let stage = Stage::Early(&flows.early);
+                    checks.push(Check { dpid, stage, frame: frame(src, dst, tag) });
+                }
+                let is_trusted = trusts && (is_routed || list.is_stateful());
+                let for_port = self.paths().rules_for((dpid, in_port));
                 let seen = |own, sent| if list.named.contains(&own) { own } else { sent };
                 checks.push(Check {
                     dpid,
-                    list,
-                    is_flows: false,
+                    stage: Stage::Rules { list, for_port, is_trusted },
                     frame: frame(seen(from.mac, src), seen(to.mac, dst), first),
-                    is_trusted,
                 });
             }
-            checks.extend(self.flows_of(dpid, frame(src, dst, tag)));
+            if let Some(flows) = flows.filter(|flows| flows.digest != 0) {
+                checks.push(Check {
+                    dpid,
+                    stage: Stage::Flows(flows),
+                    frame: frame(src, dst, tag),
+                });
+            }
         }
         checks
     }

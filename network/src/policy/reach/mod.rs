@@ -1,12 +1,19 @@
 //! Who reaches whom under a policy: the check of expectations, the verdict of `baton why`, and what a change does to pairs of hosts.
 //!
-//! The answer covers every packet, not samples. It follows VLANs, routes, links, services, the rules of each switch on the way, and the declared flows of
-//! table 0 that drop. Other declared flows count as passing their packets on.
+//! The answer covers every packet and every path, not samples. It follows VLANs, routes, links, floods, services, and the rules and the
+//! declared flows of each switch on the way.
+//!
+//! ```text
+//!   hosts ──grouping──> a pair for each two groups ──journeys, paths──> ways ──rules, flows──> the fate of each packet
+//! ```
 
 mod changes;
 mod expectations;
+mod flows;
+mod grouping;
 mod journeys;
 mod mistakes;
+mod paths;
 #[cfg(test)]
 mod tests;
 
@@ -16,37 +23,36 @@ pub use expectations::{Broken, Outcome};
 use super::cube::Cube;
 use super::entries::Entries;
 use super::rules::search::{Search, Stop};
-use super::rules::selector::{Selector, Variant};
 use super::rules::{ParsedList, ParsedRule, Verdict};
 use crate::{Policy, Topology, Vlans};
+use flows::Flows;
 use openflow::ofctl::{self, Ports};
-use openflow::{Dpid, FieldId, FlowMod, Instruction, MacAddr, PortNo, TableId, key};
-use std::cmp::Reverse;
+use openflow::{Dpid, FieldId, FlowMod, MacAddr, PortNo, TableId, key};
+use paths::Paths;
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::ControlFlow;
 use std::rc::Rc;
+use std::sync::Weak;
 
 /// A network, as it is or as it would be after a change.
 pub struct Site<'a> {
-    /// Its policy, which must be valid.
+    /// Its policy.
     pub policy: &'a Policy,
-    /// What its services contribute.
-    pub entries: &'a Entries,
-    /// Its links.
-    pub topology: &'a Topology,
-    /// Its switches.
-    pub switches: BTreeMap<Dpid, Switch>,
-    /// Its known hosts.
-    pub hosts: &'a [Host],
+    entries: &'a Entries,
+    topology: &'a Topology,
+    switches: BTreeMap<Dpid, Switch>,
+    hosts: &'a [Host],
+    paths: OnceCell<Paths>,
+    search: Search,
 }
 
 /// What is declared for a switch.
 pub struct Switch {
     vlans: Vlans,
     names: Rc<dyn Ports>,
-    /// The flows of table 0 as rules, with their texts.
-    flows: (ParsedList, Vec<String>),
+    flows: Flows,
 }
 
 /// A known host.
@@ -65,15 +71,26 @@ pub struct Host {
 /// A host, with one of its addresses.
 type End<'a> = (&'a Host, IpAddr);
 
-/// A list that a packet meets on its way.
-#[derive(Clone)]
+/// What a packet meets on its way.
+#[derive(Clone, PartialEq)]
 struct Check<'a> {
     dpid: Dpid,
-    list: &'a ParsedList,
-    is_flows: bool,
+    stage: Stage<'a>,
     /// The frame's port, VLAN and Ethernet addresses there; anything, if the way is unknown.
     frame: Cube,
-    is_trusted: bool,
+}
+
+#[derive(Clone, Copy)]
+enum Stage<'a> {
+    /// Declared flows that decide before the rules. Their packets skip the next check.
+    Early(&'a [ParsedRule]),
+    Rules {
+        list: &'a ParsedList,
+        /// The indices of the rules that name the frame's port.
+        for_port: &'a [usize],
+        is_trusted: bool,
+    },
+    Flows(&'a Flows),
 }
 
 /// What becomes of some packets.
@@ -93,34 +110,36 @@ type Visit<'a> = dyn FnMut(Cube, Fate) -> ControlFlow<Stop> + 'a;
 const OF_FRAME: [FieldId; 4] =
     [key::IN_PORT.id(), key::VLAN_VID.id(), key::ETH_SRC.id(), key::ETH_DST.id()];
 
+/// Parts of some packets that are kept at a time. This bounds the memory of a check.
+const MAX_PARTS: usize = 100_000;
+/// The work for one expectation, or for one comparison of two sites: tens of seconds.
+const MAX_COMPARISONS: u64 = 400_000_000;
+
 impl Switch {
-    /// Returns a switch with these VLANs, names of ports, and declared flows.
-    pub fn new(vlans: Vlans, names: Rc<dyn Ports>, mut flows: Vec<FlowMod>) -> Self {
-        let drops = |flow: &FlowMod| {
-            flow.instructions
-                .iter()
-                .all(|it| matches!(it, Instruction::ApplyActions(actions) if actions.is_empty()))
-        };
-        flows.retain(|flow| flow.table_id == TableId(0));
-        flows.sort_by_key(|flow| Reverse(flow.priority));
-        flows.truncate(flows.iter().rposition(drops).map_or(0, |last| last + 1));
-        let rule = |flow: &FlowMod| {
-            let variants = vec![Variant { base: Cube::of(&flow.fields)?, lists: Vec::new() }];
-            let verdict = if drops(flow) { Verdict::Deny } else { Verdict::Allow };
-            let rule = ParsedRule {
-                verdict,
-                selector: Selector { variants, ..Selector::default() },
-                mark: 0,
-                effects: <_>::default(),
-            };
-            Some((rule, ofctl::flow(flow).to_string()))
-        };
-        let (rules, texts) = flows.iter().filter_map(rule).unzip();
-        Self { vlans, names, flows: (ParsedList { rules, ..ParsedList::default() }, texts) }
+    /// Returns a switch with these VLANs, names of ports, and declared flows. Baton's forwarding is in `table`.
+    pub fn new(vlans: Vlans, names: Rc<dyn Ports>, flows: Vec<FlowMod>, table: TableId) -> Self {
+        Self { vlans, names, flows: Flows::new(flows, table) }
     }
 }
 
-impl Site<'_> {
+impl<'a> Site<'a> {
+    /// Returns a site with a valid policy, the entries of its services, its links, its switches and its known hosts.
+    pub fn new(
+        policy: &'a Policy,
+        entries: &'a Entries,
+        topology: &'a Topology,
+        switches: BTreeMap<Dpid, Switch>,
+        hosts: &'a [Host],
+    ) -> Self {
+        let (paths, search) = (OnceCell::new(), Search::new(MAX_COMPARISONS));
+        Self { policy, entries, topology, switches, hosts, paths, search }
+    }
+
+    /// Makes its checks give up when nothing holds `caller` any more.
+    pub fn end_with(&mut self, caller: Weak<()>) {
+        self.search.end_with(caller);
+    }
+
     /// Returns every host with each of its addresses, except link-local ones.
     fn ends(&self) -> Vec<End<'_>> {
         let is_global = |it: &&IpAddr| !matches!(it, IpAddr::V6(it) if it.is_unicast_link_local());
@@ -139,78 +158,105 @@ impl Site<'_> {
             .enter(host.place.1, host.tag)
     }
 
-    fn flows_of(&self, dpid: Dpid, frame: Cube) -> Option<Check<'_>> {
-        let list =
-            Some(&self.switches.get(&dpid)?.flows.0).filter(|list| !list.rules.is_empty())?;
-        Some(Check { dpid, list, is_flows: true, frame, is_trusted: false })
+    fn names(&self, dpid: Dpid) -> &dyn Ports {
+        self.switches.get(&dpid).map_or(&(), |switch| &*switch.names)
+    }
+
+    fn flows(&self, dpid: Dpid) -> Option<&Flows> {
+        self.switches.get(&dpid).map(|switch| &switch.flows)
+    }
+
+    fn paths(&self) -> &Paths {
+        self.paths.get_or_init(|| Paths::new(self))
+    }
+
+    /// Returns the switches of the middleboxes in chains.
+    fn middleboxes(&self) -> impl Iterator<Item = Dpid> {
+        self.entries.hops().map(|(_, hop)| hop.function.dpid)
     }
 
     /// Visits disjoint parts of `packets`, each with what becomes of it on a way.
-    fn follow(
-        &self,
-        search: &Search,
-        packets: Cube,
-        way: &Way<'_>,
-        visit: &mut Visit<'_>,
-    ) -> ControlFlow<Stop> {
+    fn follow(&self, packets: Cube, way: &Way<'_>, visit: &mut Visit<'_>) -> ControlFlow<Stop> {
         match way {
-            Ok(checks) => self.pass(search, packets, checks, &[], visit),
+            Ok(checks) => self.pass(packets, checks, &[], visit),
             Err(why) => visit(packets, Fate::Stopped(why.clone())),
         }
     }
 
     fn pass(
         &self,
-        search: &Search,
         packets: Cube,
         checks: &[Check<'_>],
         tracking: &[Dpid],
         visit: &mut Visit<'_>,
     ) -> ControlFlow<Stop> {
-        let Some((check, rest)) = checks.split_first() else {
+        let Some((&Check { dpid, stage, ref frame }, rest)) = checks.split_first() else {
             return visit(packets, Fate::Passed(tracking.to_vec()));
         };
-        let names = self.switches.get(&check.dpid).map_or(&() as &dyn Ports, |it| &*it.names);
-        let in_port = check.frame.value(key::IN_PORT).map(|port| PortNo(port as u32));
-        let applies = |rule: &ParsedRule| match rule.selector.ports_at(names) {
-            Some(ports) => in_port.is_some_and(|port| {
-                self.policy.interfaces.with_members(ports, check.dpid, names).contains(&port)
-            }),
-            None => rule.verdict.allows() || !check.is_trusted,
-        };
-        search.divide(
-            packets.and(&check.frame),
-            &check.list.rules,
-            (|_| true, &applies),
-            &mut |packets, index| {
-                let packets = packets.without(&OF_FRAME);
-                match index.map(|index| (index, check.list.rules[index].verdict)) {
-                    Some((index, Verdict::Deny)) => {
-                        visit(packets, Fate::Stopped(self.describe(check, index)))
+        let packets = packets.and(frame);
+        match stage {
+            Stage::Early(flows) => {
+                self.search.divide(packets, flows, (|_| true, &|_| true), &mut |part, flow| {
+                    let skips = flow.is_some_and(|flow| flows[flow].verdict.allows());
+                    self.pass(part.without(&OF_FRAME), &rest[skips.into()..], tracking, visit)
+                })
+            }
+            Stage::Rules { list: ParsedList { rules, .. }, for_port, is_trusted } => {
+                let applies = |index: usize| match rules[index].selector.ports.is_empty() {
+                    true => rules[index].verdict.allows() || !is_trusted,
+                    false => for_port.binary_search(&index).is_ok(),
+                };
+                self.search.divide(packets, rules, (applies, &|_| true), &mut |part, rule| {
+                    let part = part.without(&OF_FRAME);
+                    match rule.map(|index| (index, rules[index].verdict)) {
+                        Some((index, Verdict::Deny)) => {
+                            visit(part, Fate::Stopped(self.describe(dpid, index)))
+                        }
+                        Some((_, Verdict::AllowStateful)) => {
+                            self.pass(part, rest, &[tracking, &[dpid]].concat(), visit)
+                        }
+                        Some((_, Verdict::Allow)) | None => self.pass(part, rest, tracking, visit),
                     }
-                    Some((_, Verdict::AllowStateful)) => {
-                        self.pass(search, packets, rest, &[tracking, &[check.dpid]].concat(), visit)
-                    }
-                    Some((_, Verdict::Allow)) | None => {
-                        self.pass(search, packets, rest, tracking, visit)
-                    }
-                }
-            },
-        )
+                })
+            }
+            Stage::Flows(flows) => {
+                flows.follow(&self.search, dpid, packets, &mut |part, fate| match fate {
+                    Fate::Passed(_) => self.pass(part.without(&OF_FRAME), rest, tracking, visit),
+                    Fate::Stopped(_) => visit(part.without(&OF_FRAME), fate),
+                })
+            }
+        }
     }
 
-    fn describe(&self, check: &Check<'_>, index: usize) -> String {
-        let dpid = check.dpid;
-        if check.is_flows {
-            return format!(
-                "the flow {} of switch {dpid} drops it",
-                self.switches[&dpid].flows.1[index]
-            );
-        }
+    fn describe(&self, dpid: Dpid, index: usize) -> String {
         match self.policy.list_of(dpid).and_then(|it| it.list.rules.get(index)) {
             Some(rule) => format!("rule {} of switch {dpid} ({rule}) denies it", index + 1),
             None => format!("switch {dpid} denies it by default"),
         }
+    }
+}
+
+impl PartialEq for Stage<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        match (*self, *other) {
+            (Self::Early(ours), Self::Early(theirs)) => ours == theirs,
+            (
+                Self::Rules { list, for_port, is_trusted },
+                Self::Rules { list: theirs, for_port: their_port, is_trusted: trusted_there },
+            ) => (list.digest, for_port, is_trusted) == (theirs.digest, their_port, trusted_there),
+            (Self::Flows(ours), Self::Flows(theirs)) => ours.digest == theirs.digest,
+            _ => false,
+        }
+    }
+}
+
+/// Keeps a part of some packets, if there is room.
+fn keep<T>(parts: &mut Vec<T>, part: T) -> ControlFlow<Stop> {
+    parts.push(part);
+    if parts.len() > MAX_PARTS {
+        ControlFlow::Break(Stop::Exhausted)
+    } else {
+        ControlFlow::Continue(())
     }
 }
 

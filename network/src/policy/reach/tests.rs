@@ -1,4 +1,5 @@
 use super::*;
+use crate::discovery::topology::mix;
 use crate::policy::rules::tests::list;
 use crate::tests::link;
 use crate::{Gateway, Mode, PolicyChange};
@@ -8,7 +9,8 @@ struct Bench {
     policy: Policy,
     entries: Entries,
     ports: &'static [&'static str],
-    flows: &'static [&'static str],
+    /// The flows of each switch that has any.
+    flows: BTreeMap<u64, Vec<String>>,
     topology: Topology,
     hosts: Vec<Host>,
 }
@@ -33,34 +35,67 @@ fn bench(rules: &[&str], expectations: &[&str]) -> Bench {
         entries: Entries::default(),
         policy,
         ports: &[],
-        flows: &[],
+        flows: BTreeMap::new(),
         topology,
         hosts: (1..=3).map(host).collect(),
     }
 }
 
+/// Returns leaves 1 and up with 25 hosts each, and spines 1001 and up. Host N of leaf L has 10.1.L.N, at port N.
+fn fabric(leaves: u8, spines: u32) -> Bench {
+    let cables = (1..=leaves).flat_map(|leaf| {
+        (1..=spines).map(move |it| link(leaf.into(), 100 + it, 1_000 + u64::from(it), leaf.into()))
+    });
+    let hosts = (1..=leaves).flat_map(|leaf| (1..=25).map(move |n| host_at(leaf, n))).collect();
+    Bench { topology: Topology::with_segments(cables, []), hosts, ..bench(&[], &[]) }
+}
+
+fn host_at(dpid: u8, n: u8) -> Host {
+    Host {
+        mac: MacAddr([2, 0, 0, 0, dpid, n]),
+        addresses: vec![[10, 1, dpid, n].into()],
+        place: (Dpid(dpid.into()), PortNo(n.into())),
+        tag: None,
+    }
+}
+
 impl Bench {
     fn site(&self) -> Site<'_> {
-        let switch = || {
-            let flows = self.flows.iter().map(|it| ofctl::parse_flow(it, &()).unwrap()).collect();
-            Switch::new(
-                Vlans::new(self.ports.iter().map(|it| it.parse().unwrap())),
-                Rc::new(()),
-                flows,
-            )
+        let switch = |dpid: Dpid| {
+            let flows = self.flows.get(&dpid.0).into_iter().flatten();
+            let flows = flows.map(|it| ofctl::parse_flow(it, &()).unwrap()).collect();
+            let vlans = Vlans::new(self.ports.iter().map(|it| it.parse().unwrap()));
+            (dpid, Switch::new(vlans, Rc::new(()), flows, TableId(0)))
         };
-        let switches = [1, 2].map(|dpid| (Dpid(dpid), switch())).into();
-        Site {
-            entries: &self.entries,
-            policy: &self.policy,
-            topology: &self.topology,
-            switches,
-            hosts: &self.hosts,
-        }
+        let [fabric, _] = self.topology.fabrics();
+        let switches = fabric.switches().iter().copied().map(switch).collect();
+        Site::new(&self.policy, &self.entries, &self.topology, switches, &self.hosts)
+    }
+
+    /// Gives both switches these flows.
+    fn declare(&mut self, flows: &[&str]) {
+        self.flows =
+            [1, 2].map(|dpid| (dpid, flows.iter().map(|it| it.to_string()).collect())).into();
+    }
+
+    fn change(&mut self, change: PolicyChange) {
+        self.policy = self.policy.after(change);
+        self.policy.check(&mut |_| true).unwrap();
+        self.topology = self.policy.steer(self.topology.clone());
+    }
+
+    fn assign(&mut self, switches: impl IntoIterator<Item = u64>, rules: &[&str]) {
+        let lists = vec![(switches.into_iter().map(Dpid).collect(), list(rules))];
+        self.change(PolicyChange { lists, ..PolicyChange::default() });
+    }
+
+    fn expect(&mut self, expectation: &str) {
+        let expectations = Some(list(&[expectation]).rules);
+        self.change(PolicyChange { expectations, ..PolicyChange::default() });
     }
 
     fn outcome(&self) -> String {
-        match &self.site().check()[0] {
+        match &self.site().check().next().unwrap() {
             Outcome::Broken(Broken { packet, fate }) => format!("{packet}: {fate}"),
             outcome => format!("{outcome:?}"),
         }
@@ -107,8 +142,10 @@ fn vlans_gateways_and_flows_count() {
         .map(|(it, vlan)| Gateway::read(it, vlan).unwrap());
     bench.policy.routing.gateways = gateways.into();
     assert_eq!(bench.outcome(), "Holds");
-    bench.flows =
-        &["priority=9,icmp,nw_src=10.0.2.2,actions=output:1", "priority=8,icmp,actions=drop"];
+    bench.declare(&[
+        "priority=9,icmp,nw_src=10.0.2.2,actions=output:1",
+        "priority=8,icmp,actions=drop",
+    ]);
     assert!(
         bench.outcome().contains("the flow priority=8,icmp actions=drop"),
         "{}",
@@ -154,8 +191,215 @@ fn a_deny_between_unknown_hosts_may_rest_on_vlans_unless_they_are_routed() {
 fn an_allow_between_unknown_hosts_is_not_settled_if_a_flow_may_drop_it() {
     let mut bench = bench(&[], &["allow udp=53"]);
     bench.hosts.clear();
-    bench.flows = &["tcp,actions=drop"];
+    bench.declare(&["tcp,actions=drop"]);
     assert_eq!(bench.outcome(), "Holds");
-    bench.flows = &["udp,actions=drop"];
+    bench.declare(&["udp,actions=drop"]);
     assert_eq!(bench.outcome(), "UnknownHosts");
+}
+
+#[test]
+fn a_deny_at_one_spine_does_not_hold_whichever_spine_floods_take() {
+    let (open, closed) = (
+        ["stateful udp=1-65535", "deny all"],
+        ["deny udp=7000", "stateful udp=1-65535", "deny all"],
+    );
+    for (from, to) in [(1, 2), (1, 3), (1, 4), (2, 3), (2, 4), (3, 4)] {
+        let outcome = |spines: &[u64], verdict: &str, port: u16| {
+            let mut bench = fabric(4, 2);
+            bench.assign([1_001, 1_002], &open);
+            bench.assign(spines.iter().copied(), &closed);
+            bench.expect(&format!("{verdict} from=10.1.{from}.1,to=10.1.{to}.1,udp={port}"));
+            bench.outcome()
+        };
+        assert_eq!(outcome(&[1_001, 1_002], "deny", 7_000), "Holds");
+        assert_eq!(outcome(&[1_002], "allow", 7_001), "Holds");
+        assert!(outcome(&[1_002], "deny", 7_000).contains("it arrives"), "{from} to {to}");
+        assert!(outcome(&[1_001], "allow", 7_000).contains("denies it"), "{from} to {to}");
+    }
+}
+
+#[test]
+fn a_deny_between_unknown_hosts_is_settled_only_if_every_switch_has_it() {
+    let mut bench = fabric(2, 2);
+    bench.hosts.clear();
+    bench.expect("deny from=10.1.1.1,to=10.1.2.1,udp=7");
+    bench.assign([1_001], &["deny udp=7"]);
+    assert_eq!(bench.outcome(), "UnknownHosts");
+    bench.assign([1, 2, 1_002], &["deny udp"]);
+    assert_eq!(bench.outcome(), "Holds");
+}
+
+#[test]
+fn a_flood_takes_the_long_way_round_a_ring() {
+    let mut bench = bench(&[], &["deny from=10.1.2.1,to=10.1.3.1,udp=7"]);
+    let ring = [link(1, 8, 2, 9), link(2, 8, 3, 9), link(3, 8, 1, 9)];
+    (bench.topology, bench.hosts) = (Topology::new(ring), vec![host_at(2, 1), host_at(3, 1)]);
+    bench.assign([3], &["deny in_port=9,udp=7"]);
+    assert!(bench.outcome().ends_with("it arrives when it is flooded to a silent host"));
+}
+
+#[test]
+fn the_last_of_many_paths_counts() {
+    let mut bench = fabric(2, 70);
+    bench.expect("deny from=10.1.1.1,to=10.1.2.1,udp=7");
+    bench.assign(1_001..1_070, &["deny udp=7"]);
+    assert!(bench.outcome().ends_with("it arrives"));
+    assert_eq!(bench.site().changes_to(&bench.site()), AccessChanges::default());
+    bench.assign([1_070], &["deny udp=7"]);
+    assert_eq!(bench.outcome(), "Holds");
+}
+
+#[test]
+fn declared_flows_are_followed_through_their_tables() {
+    let far = (0..100).map(|table| format!("table={table},actions=resubmit(,{})", table + 1));
+    let far = far.chain(["table=100,actions=normal".into()]).collect::<Vec<_>>().join("; ");
+    for (flows, outcome) in [
+        ("icmp,actions=goto_table:1; table=1,icmp,actions=drop", "the flow table=1"),
+        ("icmp,actions=goto_table:1; table=1,tcp,actions=normal", "no declared flow in table 1"),
+        ("icmp,actions=goto_table:1; table=1,icmp,actions=normal", "Holds"),
+        ("table=1,actions=drop", "Holds"),
+        ("actions=resubmit(,1),resubmit(,2); table=2,actions=normal", "Holds"),
+        ("actions=write_actions(normal),goto_table:1; table=1,actions=drop", "Holds"),
+        ("actions=write_actions(normal),goto_table:1; table=1,actions=clear_actions", "drops it"),
+        ("reg0=0,actions=load:1->reg0[],resubmit(,0); reg0=2,actions=drop", "Holds"),
+        ("reg0=0,actions=load:1->reg0[],resubmit(,0); reg0=1,icmp,actions=drop", "drops it"),
+        ("actions=write_metadata:1,goto_table:1; table=1,metadata=1,actions=normal", "Holds"),
+        (
+            "icmp,actions=mod_nw_dst:10.9.9.9,goto_table:1; table=1,ip,nw_dst=10.9.9.9,actions=drop",
+            "nw_dst=10.0.3.3,icmp_type=8: the flow table=1",
+        ),
+        ("icmp,actions=resubmit(,0)", "resubmits it too often"),
+        (&far, "Holds"),
+    ] {
+        let mut bench = bench(&[], &["allow from=10.0.1.1,to=10.0.3.3,proto=icmp"]);
+        bench.declare(&Vec::from_iter(flows.split("; ")));
+        assert!(bench.outcome().contains(outcome), "{flows}: {}", bench.outcome());
+    }
+}
+
+#[test]
+fn a_flow_that_decides_before_the_rules_can_break_a_deny() {
+    let mut bench = bench(&["deny tcp=22"], &["deny from=10.0.1.1,to=10.0.3.3,tcp=22"]);
+    bench.declare(&["priority=39000,tcp,actions=normal"]);
+    assert_eq!(bench.outcome(), "Holds");
+    bench.declare(&["priority=60000,tcp,actions=normal"]);
+    assert!(bench.outcome().ends_with("it arrives"));
+}
+
+#[test]
+fn a_check_ends_with_its_budget_and_with_its_caller() {
+    let (before, after) = (bench(&[], &["allow tcp=22"]), bench(&["deny udp"], &[]));
+    let (mut site, caller) = (before.site(), std::sync::Arc::new(()));
+    site.end_with(std::sync::Arc::downgrade(&caller));
+    assert!(site.check().eq([Outcome::Holds]) && !site.changes_to(&after.site()).is_cut);
+    let needed = site.search.spent();
+    drop(caller);
+    assert!(site.check().eq([Outcome::TooLarge]) && site.changes_to(&after.site()).is_cut);
+    site.search = Search::new(needed / 10);
+    assert!(site.check().eq([Outcome::TooLarge]));
+}
+
+#[test]
+fn ten_times_the_hosts_and_switches_take_at_most_fifteen_times_the_work() {
+    let work = |leaves: u8| {
+        let site = |last: &str| {
+            let mut bench = fabric(leaves, 4);
+            let set = |n| Vec::from_iter((1..=leaves).map(|leaf| format!("10.1.{leaf}.{n}")));
+            let sets = [("admins".into(), set(1)), ("servers".into(), [set(3), set(5)].concat())];
+            bench.change(PolicyChange { sets: Some(sets.into()), ..PolicyChange::default() });
+            let blocked = Vec::from_iter(set(7).iter().map(|it| format!("deny from={it},udp=69")));
+            let rules = [last, "allow from=admins,tcp=ssh", "deny to=servers,tcp=ssh"];
+            let rules = Vec::from_iter(rules.into_iter().chain(blocked.iter().map(String::as_str)));
+            bench.assign(1..=leaves.into(), &rules);
+            bench.expect("allow from=10.1.0.0/16,to=10.1.0.0/16,tcp=80");
+            bench
+        };
+        let (before, after) =
+            (site("deny udp=9"), site(&format!("deny from=10.1.{leaves}.25,tcp=80")));
+        let mut sites = [before.site(), after.site()];
+        assert!(sites[0].check().eq([Outcome::Holds]));
+        let check = sites[0].search.spent();
+        assert!(after.outcome().contains(&format!("10.1.{leaves}.25")));
+        let same = site("deny from=10.9.9.9,tcp=80");
+        sites[0] = same.site();
+        let changes = sites[0].changes_to(&sites[1]);
+        assert_eq!((changes.pairs.len(), changes.is_cut), (25 * usize::from(leaves) - 1, false));
+        [check, sites.iter().map(|site| site.search.spent()).sum()]
+    };
+    let (few, many) = (work(20), work(200));
+    assert!(many[0] <= 15 * few[0] && many[1] <= 15 * few[1], "{few:?} and {many:?}");
+}
+
+/// Returns 12 hosts at up to 6 switches, with links, rules and flows that follow from a seed. Sites of one `seed / 2` have the same hosts.
+fn random_site(seed: u64) -> Bench {
+    let counter = std::cell::Cell::new(0);
+    let number =
+        |seed: u64, below: u64| mix(mix(seed) + counter.replace(counter.get() + 1)) % below;
+    let (shared, own) = (|below| number(!(seed / 2), below), |below| number(seed, below));
+    let mut bench = if shared(2) == 0 { fabric(6, 2) } else { fabric(1, 0) };
+    if bench.hosts.len() == 25 {
+        let cable = |n: u32| link(u64::from(n % 6 + 1), 100 + n, 1 + shared(6), 120 + n);
+        bench.topology = Topology::new((0..8).map(cable).filter(|it| it.from != it.to));
+    }
+    bench.hosts = (1..=12).map(|n| host_at(1 + shared(6) as u8, n)).collect();
+    let hosts = bench.hosts.clone();
+    let host = || &hosts[own(12) as usize];
+    let rule = |_| {
+        let packets = match own(7) {
+            0 => format!("from={}", host().addresses[0]),
+            1 => format!("to={}|{}", host().addresses[0], host().mac),
+            2 => format!("from={},to=10.1.{}.0/24", host().mac, 1 + own(6)),
+            3 => format!("in_port={}", host().place.1),
+            4 => format!("in_port={}", 101 + own(3)),
+            5 => format!("from={},to={}", host().addresses[0], host().addresses[0]),
+            _ => "to=10.1.0.0/16".to_owned(),
+        };
+        format!("{} {packets},tcp=22", ["deny", "deny", "allow", "stateful"][own(4) as usize])
+    };
+    for _ in 0..own(3) {
+        let rules = Vec::from_iter((0..=own(3)).map(rule));
+        let switches = [1..=6, 1..=3, 4..=4, 1_001..=1_001, 1_001..=1_002][own(5) as usize].clone();
+        bench.assign(switches, &Vec::from_iter(rules.iter().map(String::as_str)));
+    }
+    let flows = [
+        format!("priority=9,tcp,in_port={},actions=goto_table:1", host().place.1),
+        format!("table=1,tcp,nw_dst={},actions=normal", host().addresses[0]),
+    ];
+    bench.flows.insert(1 + own(20), flows.into());
+    bench
+}
+
+#[test]
+fn groups_give_the_same_answers_as_all_pairs() {
+    let (mut changed, mut broken) = (0, 0);
+    for seed in 0..40 {
+        let (before, mut after) = (random_site(2 * seed), random_site(2 * seed + 1));
+        let (hosts, mut expected) = (before.hosts.clone(), Vec::new());
+        let pairs = hosts.iter().flat_map(|a| hosts.iter().map(move |b| (a, b)));
+        let pairs = Vec::from_iter(pairs.filter(|(a, b)| a != b));
+        let (ours, theirs) = (before.site(), after.site());
+        for (a, b) in &pairs {
+            let (from, to) = (a.addresses[0], b.addresses[0]);
+            let found = ours.compare(&theirs, (a, from), (Some(b), to)).continue_value().unwrap();
+            let found = found.iter().zip([false, true]).filter(|(it, _)| it.is_some());
+            expected.extend(found.map(|(_, is_loss)| (from, to, is_loss)));
+        }
+        expected.sort_unstable();
+        let listed = ours.changes_to(&theirs).pairs.into_iter();
+        assert!(listed.map(|it| (it.from, it.to, !it.is_gain)).eq(expected.clone()), "seed {seed}");
+        changed += usize::from(!expected.is_empty());
+
+        let network = format!("10.1.{}.0/24", 1 + seed % 6);
+        after.expect(&format!("allow from=10.1.0.0/16,to={network},tcp=22"));
+        let is_broken =
+            |bench: &Bench| matches!(bench.site().check().next(), Some(Outcome::Broken(_)));
+        let grouped = is_broken(&after);
+        let single = pairs.iter().any(|(a, b)| {
+            after.hosts = vec![(*a).clone(), (*b).clone()];
+            is_broken(&after)
+        });
+        assert_eq!(grouped, single, "seed {seed}");
+        broken += usize::from(grouped);
+    }
+    assert!(changed > 20 && (8..32).contains(&broken), "{changed} and {broken}");
 }

@@ -7,11 +7,15 @@ use super::selector::control_packets;
 use crate::policy::cube::Cube;
 use std::cell::Cell;
 use std::ops::ControlFlow;
+use std::sync::Weak;
 
 /// A search for packets, with what is left of its budget.
 #[derive(Debug)]
 pub(crate) struct Search {
+    budget: u64,
     comparisons_left: Cell<u64>,
+    /// If there is one, the search ends with it.
+    caller: Option<Weak<()>>,
     control: Vec<Cube>,
 }
 
@@ -20,7 +24,7 @@ pub(crate) struct Search {
 pub(crate) enum Stop {
     /// These packets are what was searched for.
     Found(Cube),
-    /// The budget is used up.
+    /// The budget is used up, or the caller has left.
     Exhausted,
 }
 
@@ -30,12 +34,30 @@ pub(crate) type Visit<'a> = dyn FnMut(Cube, Option<usize>) -> ControlFlow<Stop> 
 impl Search {
     /// Returns a search that compares packets with a rule this many times at most.
     pub(crate) fn new(comparisons: u64) -> Self {
-        Self { comparisons_left: Cell::new(comparisons), control: control_packets().collect() }
+        let (comparisons_left, control) = (Cell::new(comparisons), control_packets().collect());
+        Self { budget: comparisons, comparisons_left, caller: None, control }
+    }
+
+    /// Makes it end when nothing holds `caller` any more.
+    pub(crate) fn end_with(&mut self, caller: Weak<()>) {
+        self.caller = Some(caller);
+    }
+
+    /// Restores its budget, for the next question.
+    pub(crate) fn renew(&self) {
+        self.comparisons_left.set(self.budget);
+    }
+
+    /// Returns the comparisons since then.
+    #[cfg(test)]
+    pub(crate) fn spent(&self) -> u64 {
+        self.budget - self.comparisons_left.get()
     }
 
     /// Takes some comparisons from the budget.
     pub(crate) fn spend(&self, comparisons: u64) -> ControlFlow<Stop> {
-        let left = self.comparisons_left.get().checked_sub(comparisons);
+        let is_wanted = self.caller.as_ref().is_none_or(|caller| caller.strong_count() > 0);
+        let left = self.comparisons_left.get().checked_sub(comparisons).filter(|_| is_wanted);
         self.comparisons_left.set(left.unwrap_or(0));
         left.map_or(ControlFlow::Break(Stop::Exhausted), |_| ControlFlow::Continue(()))
     }
@@ -51,8 +73,8 @@ impl Search {
         [others, control]
     }
 
-    /// Visits disjoint parts of `cube` that together are all of it. Only the rules that `applies` selects count.
-    /// `may_overlap` rules out others by their index, which only saves time.
+    /// Visits disjoint parts of `cube` that together are all of it. Only the rules count that `may_overlap` selects by their index,
+    /// and `applies` too.
     pub(crate) fn divide(
         &self,
         cube: Cube,

@@ -7,7 +7,8 @@
 //! ```
 //!
 //! A [`Plan`] tries its steps on a copy of the state. The [`Lock`] keeps other applies away until the last step. It does not
-//! hold back single operations, so a step that depends on a revision names it. A dry run only parses and plans.
+//! hold back single operations, so a step that depends on a revision names it. A dry run only parses and plans,
+//! and its checks end when its caller leaves.
 
 mod conflicts;
 mod difference;

@@ -74,6 +74,7 @@ impl Plan {
             [&now, &next],
             job.dry_run,
             job.is_tenant,
+            job.dry_run.then_some(&job.caller),
             &mut self.reply.warnings,
         );
         let access = access.map_err(failed("the change was not made"))?;

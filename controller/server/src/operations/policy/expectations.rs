@@ -12,7 +12,7 @@ use openflow::Dpid;
 use state::{AlarmKind, Ownership, Subject};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -30,6 +30,7 @@ const MAX_PAIRS: usize = 20_000_000;
 const WATCH_EVERY: Duration = Duration::from_secs(1);
 /// After a check, the watch pauses for this many times as long.
 const REST: u32 = 9;
+const TOO_LARGE: &str = "cannot be checked, because the rules and flows tell too many of its hosts or packets apart; next: split it into narrower expectations, or delete it";
 
 impl Intent {
     pub(in crate::operations) fn of(state: &Ownership) -> Self {
@@ -42,7 +43,7 @@ impl Intent {
 }
 
 impl Operations {
-    /// Raises an alarm while this node leads and an expectation is broken.
+    /// Raises an alarm while this node leads and an expectation is broken, or cannot be checked.
     pub(crate) async fn watch_expectations(self) {
         let (node, subject, mut checked) = (&self.node, Subject::Node(self.node.id), None);
         loop {
@@ -74,11 +75,13 @@ impl Operations {
     }
 
     /// Refuses a change that breaks an expectation. If it `lists_access`, it returns the pairs that gain or lose some.
+    /// With a `caller`, it gives up when that has left.
     pub(in crate::operations) fn check_reach<'a>(
         &self,
         [now, next]: [&'a Intent; 2],
         lists_access: bool,
         is_tenant: bool,
+        caller: Option<&Weak<()>>,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<proto::AccessChange>, Status> {
         // A policy that has more already can still be changed.
@@ -99,7 +102,11 @@ impl Operations {
             return Ok(Vec::new());
         }
         let changes = self
-            .with_sites([now, next], |[now, next]| {
+            .with_sites([now, next], |[mut now, mut next]| {
+                if let Some(caller) = caller {
+                    now.end_with(caller.clone());
+                    next.end_with(caller.clone());
+                }
                 check_expectations(&now, &next, is_tenant, warnings)
                     .map(|()| lists_access.then(|| now.changes_to(&next)))
             })?
@@ -124,12 +131,8 @@ impl Operations {
     ) -> R {
         let hosts = &self.known_hosts();
         let topologies = intents.map(|intent| (intent, intent.policy.steer(self.cabling())));
-        ask(topologies.each_ref().map(|(Intent { policy, declared, entries }, topology)| Site {
-            policy,
-            entries,
-            topology,
-            switches: self.switches(declared),
-            hosts,
+        ask(topologies.each_ref().map(|(Intent { policy, declared, entries }, topology)| {
+            Site::new(policy, entries, topology, self.switches(declared), hosts)
         }))
     }
 
@@ -168,7 +171,8 @@ impl Operations {
                     Ok(_) | Err(_) => {}
                 }
             }
-            switches.insert(dpid, reach::Switch::new(Vlans::new(ports), Rc::new(names), flows));
+            let (vlans, table) = (Vlans::new(ports), self.node.flow_tables.of(dpid));
+            switches.insert(dpid, reach::Switch::new(vlans, Rc::new(names), flows, table));
         }
         switches
     }
@@ -185,12 +189,13 @@ fn first_broken(site: &Site<'_>) -> Option<String> {
             Outcome::Broken(Broken { packet, fate }) => Some(format!(
                 "expectation {number} ({rule}) is broken: {fate}; next: baton why {packet}"
             )),
-            _ => None,
+            Outcome::TooLarge => Some(format!("expectation {number} ({rule}) {TOO_LARGE}")),
+            Outcome::Holds | Outcome::UnknownHosts => None,
         },
     )
 }
 
-/// Refuses an expectation that would not hold. One that is in force and broken already only gives a warning, so repairs can come in steps.
+/// Refuses an expectation that would not hold, or cannot be checked. One that is in force and broken already only gives a warning, so repairs can come in steps.
 fn check_expectations(
     now: &Site<'_>,
     next: &Site<'_>,
@@ -206,11 +211,13 @@ fn check_expectations(
                 format!("{name} is not checked, because its hosts are not known yet")
             }
             Outcome::TooLarge => {
-                format!("{name} is not checked, because it covers too many hosts and rules")
+                let name =
+                    if is_tenant { format!("expectation {number} of the cluster") } else { name };
+                return Err(Status::failed_precondition(format!("{name} {TOO_LARGE}")));
             }
             Outcome::Broken(ref broken @ Broken { ref packet, ref fate }) => {
-                let mut known =
-                    now.policy.expectations.iter().zip(earlier.get_or_insert_with(|| now.check()));
+                let earlier = earlier.get_or_insert_with(|| Vec::from_iter(now.check()));
+                let mut known = now.policy.expectations.iter().zip(earlier);
                 let is_news = match known.find(|(it, _)| *it == rule) {
                     Some((_, Outcome::Broken(before))) => {
                         before.is_by_failure() && !broken.is_by_failure()
@@ -232,4 +239,28 @@ fn check_expectations(
         warnings.extend((!is_tenant).then_some(warning));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use network::Topology;
+    use network::rules::{Rule, Verdict};
+
+    #[test]
+    fn a_check_that_cannot_finish_refuses_the_change_and_raises_the_alarm() {
+        let expectations = vec![Rule { verdict: Verdict::Allow, text: "tcp=22".to_owned() }];
+        let policy = Policy { expectations, ..Policy::default() };
+        let (entries, topology) = (Entries::default(), Topology::default());
+        let mut site = Site::new(&policy, &entries, &topology, BTreeMap::new(), &[]);
+        assert!(check_expectations(&site, &site, false, &mut Vec::new()).is_ok());
+        assert_eq!(first_broken(&site), None);
+        site.end_with(Weak::new());
+        for is_tenant in [false, true] {
+            let error = check_expectations(&site, &site, is_tenant, &mut Vec::new()).unwrap_err();
+            assert_eq!(error.code(), tonic::Code::FailedPrecondition);
+            assert_eq!(error.message().contains("tcp=22"), !is_tenant, "{error}");
+        }
+        assert!(first_broken(&site).unwrap().contains("cannot be checked"));
+    }
 }

@@ -70,6 +70,9 @@ impl Operations {
             return Err(refused(&Refusal::PolicyChanged { now: before.revision, asked }));
         }
         let (operations, reason) = (self.clone(), requester.reason.clone());
+        // The checks end if this request is dropped, since nothing would follow them.
+        let waiting = Arc::new(());
+        let caller = Arc::downgrade(&waiting);
         let checked = offload(move || {
             let now = Intent {
                 policy: Arc::clone(&before),
@@ -82,6 +85,7 @@ impl Operations {
                 [&now, &next],
                 request.access,
                 is_tenant,
+                Some(&caller),
                 &mut reply.warnings,
             )?;
             Ok::<_, Status>((ops, reply))
