@@ -15,6 +15,7 @@ pub use packet::{Masked, Packet};
 
 use crate::declared::cookie;
 use crate::declared::setup::actions_of;
+use crate::policy::reach::{MAX_DEPTH, MAX_STEPS, rank};
 use openflow::nicira::{Conntrack, Learn, LearnTarget, Multipath, RegLoad, RegMove};
 use openflow::{
     Action, FlowStats, GroupDesc, GroupId, GroupType, Instruction, NiciraAction, PortNo, TableId,
@@ -57,12 +58,8 @@ pub struct Exit {
 
 /// How a note begins that names what the trace has left out.
 pub const NOT_FOLLOWED: &str = "not followed: ";
-/// Tables that a packet passes at most: Open vSwitch gives up later.
-pub(crate) const MAX_STEPS: usize = 4_096;
 /// Buckets that are followed of a group that takes only one.
 const MAX_CHOICES: usize = 8;
-/// Groups, and resubmits to the same or an earlier table, within each other. Open vSwitch drops a packet that needs more.
-pub(crate) const MAX_DEPTH: usize = 64;
 /// Resubmits of any kind that are followed within each other while actions wait behind them. Each takes some of the stack.
 const MAX_NESTED: usize = 320;
 
@@ -431,16 +428,4 @@ fn look_up<'a>(
     let mut packet = packet.clone();
     packet.set(nxm::CONJ_ID, *id);
     best(matching(&packet))
-}
-
-/// Returns when an instruction is carried out (OpenFlow 1.3.5 §5.9).
-pub(crate) fn rank(instruction: &Instruction) -> u8 {
-    match instruction {
-        Instruction::Meter(_) | Instruction::StatTrigger { .. } => 0,
-        Instruction::ApplyActions(_) => 1,
-        Instruction::ClearActions => 2,
-        Instruction::WriteActions(_) => 3,
-        Instruction::WriteMetadata { .. } => 4,
-        Instruction::GotoTable(_) | Instruction::Unknown { .. } => 5,
-    }
 }

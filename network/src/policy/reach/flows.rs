@@ -9,7 +9,6 @@ use crate::policy::rules::parse::in_vlan;
 use crate::policy::rules::search::{Search, Stop};
 use crate::policy::rules::selector::{Selector, Variant};
 use crate::policy::rules::{ParsedRule, Verdict, digest};
-use crate::trace::{MAX_DEPTH, MAX_STEPS, rank};
 use openflow::{
     Action, Dpid, Field, FieldId, FlowMod, Instruction, NiciraAction, PortNo, TableId, key, nxm,
     ofctl,
@@ -26,7 +25,7 @@ pub(super) struct Flows {
     /// The table of Baton's forwarding.
     own: TableId,
     /// What follows a miss in table 0, if that is another one.
-    to_own: Step,
+    to_own: Effect,
     /// The registers that flows match, as a packet enters with them.
     zeros: Cube,
     /// The flows that decide before the rules. A deny stands for a flow that returns its packets to table 0, and so to the rules.
@@ -42,13 +41,13 @@ pub(super) struct Flows {
 struct Table {
     /// Their matches. A deny stands for a flow that does not send its packets itself.
     rules: Vec<ParsedRule>,
-    steps: Vec<Vec<Step>>,
+    effects: Vec<Vec<Effect>>,
     texts: Vec<String>,
 }
 
 /// What an action or an instruction means for the fate of a packet.
 #[derive(Clone, Eq, Hash, PartialEq)]
-enum Step {
+enum Effect {
     Send,
     /// Says whether the action set sends the packet.
     SendLater(bool),
@@ -62,8 +61,8 @@ struct Run<'a> {
     /// The packets as they came in.
     packets: Cube,
     written: Cube,
-    /// The steps to come, the next one last, each with the table and the depth of its flow.
-    pending: Vec<(&'a Step, TableId, usize)>,
+    /// The effects to come, the next one last, each with the table and the depth of its flow.
+    pending: Vec<(&'a Effect, TableId, usize)>,
     sends_later: bool,
     /// The table that they enter next, and the resubmits that count towards the switch's limit by then.
     next: (TableId, usize),
@@ -78,8 +77,12 @@ enum Onward {
     Loops,
 }
 
-/// What one step costs, in comparisons.
-const STEP_COST: u64 = 20;
+/// Tables that a packet passes at most: Open vSwitch gives up later.
+pub(crate) const MAX_STEPS: usize = 4_096;
+/// Groups, and resubmits to the same or an earlier table, within each other. Open vSwitch drops a packet that needs more.
+pub(crate) const MAX_DEPTH: usize = 64;
+/// What one effect costs, in comparisons.
+const EFFECT_COST: u64 = 20;
 /// Empty tables from here on may hold the pipeline.
 const FIRST_OF_PIPELINE: TableId = TableId(190);
 
@@ -90,9 +93,9 @@ impl Flows {
         let (mut zeros, mut ports) = (Cube::any(), BTreeSet::new());
         for flow in flows {
             let Some(packets) = Cube::of(&flow.fields) else { continue };
-            let steps = steps_of(&flow);
+            let effects = effects_of(&flow);
             if flow.table_id == TableId(0) && flow.priority > RULES.last {
-                early.push(rule(packets.clone(), !steps.contains(&Step::Enter(TableId(0)))));
+                early.push(rule(packets.clone(), !effects.contains(&Effect::Enter(TableId(0)))));
             }
             ports.extend(flow.fields.in_port());
             for field in flow.fields.fields().iter().filter(|field| is_register(field.id())) {
@@ -100,10 +103,10 @@ impl Flows {
                 zeros = zero.iter().fold(zeros, Cube::with_field);
             }
             let table = tables.entry(flow.table_id).or_default();
-            table.rules.push(rule(packets, steps == [Step::Send]));
-            let may_end = steps != [Step::Send];
+            table.rules.push(rule(packets, effects == [Effect::Send]));
+            let may_end = effects != [Effect::Send];
             table.texts.push(if may_end { ofctl::flow(&flow).to_string() } else { String::new() });
-            table.steps.push(steps);
+            table.effects.push(effects);
         }
         // In these two tables, the last flows that send their packets have the effect of a miss.
         for id in [own, TableId(0)] {
@@ -115,9 +118,9 @@ impl Flows {
             }
         }
         let mut flows =
-            Self { tables, own, to_own: Step::Enter(own), zeros, early, ports, digest: 0 };
+            Self { tables, own, to_own: Effect::Enter(own), zeros, early, ports, digest: 0 };
         if flows.entries().next().is_some() {
-            let tables = flows.tables.iter().map(|(id, table)| (id, &table.rules, table.steps()));
+            let tables = flows.tables.iter().map(|(id, table)| (id, &table.rules, table.effects()));
             flows.digest = digest(&(own, Vec::from_iter(tables))) | 1;
         }
         flows
@@ -133,7 +136,7 @@ impl Flows {
     pub(super) fn runs(&self) -> impl Iterator<Item = &[ParsedRule]> {
         self.tables.values().filter(|_| self.digest != 0).flat_map(|table| {
             let mut rest = &table.rules[..];
-            let runs = table.steps().chunk_by(|one, next| one == next);
+            let runs = table.effects().chunk_by(|one, next| one == next);
             runs.filter_map(move |run| rest.split_off(..run.len()))
         })
     }
@@ -162,9 +165,9 @@ impl Flows {
             let seen = run.packets.clone().and(&run.written);
             search.divide(seen, rules, (|_| true, &|_| true), &mut |part, flow| {
                 let (flow, mut run) = (table.zip(flow), run.clone());
-                let steps = flow.map_or(self.miss(&run), |(table, flow)| &table.steps[flow]);
-                run.pending.extend(steps.iter().rev().map(|step| (step, id, depth)));
-                search.spend(STEP_COST * (1 + run.pending.len() as u64))?;
+                let effects = flow.map_or(self.miss(&run), |(table, flow)| &table.effects[flow]);
+                run.pending.extend(effects.iter().rev().map(|effect| (effect, id, depth)));
+                search.spend(EFFECT_COST * (1 + run.pending.len() as u64))?;
                 run.packets = run.packets.and(&part.without_bits(&run.written));
                 let why = match (run.advance(), flow) {
                     (Onward::Enters, _) => return keep(&mut open, run),
@@ -186,12 +189,12 @@ impl Flows {
     }
 
     /// Returns what happens to the packets of a run that no flow of their next table takes.
-    fn miss(&self, run: &Run<'_>) -> &[Step] {
+    fn miss(&self, run: &Run<'_>) -> &[Effect] {
         match run.next.0 {
-            id if id == self.own => &[Step::Send],
-            id if id >= FIRST_OF_PIPELINE && !self.tables.contains_key(&id) => &[Step::Send],
+            id if id == self.own => &[Effect::Send],
+            id if id >= FIRST_OF_PIPELINE && !self.tables.contains_key(&id) => &[Effect::Send],
             TableId(0) => std::slice::from_ref(&self.to_own),
-            _ if run.pending.is_empty() => &[Step::SendLater(false)],
+            _ if run.pending.is_empty() => &[Effect::SendLater(false)],
             _ => &[],
         }
     }
@@ -204,18 +207,18 @@ impl Flows {
 }
 
 impl Run<'_> {
-    /// Takes the steps up to the next table.
+    /// Applies the effects up to the next table.
     fn advance(&mut self) -> Onward {
         self.tables_passed += 1;
-        while let Some((step, table, depth)) = self.pending.pop() {
-            match step {
-                Step::Send => return Onward::Passes,
-                Step::SendLater(sends) => self.sends_later = *sends,
-                Step::Write(bits) => self.written = std::mem::take(&mut self.written).and(bits),
-                Step::Enter(_) if depth >= MAX_DEPTH || self.tables_passed >= MAX_STEPS => {
+        while let Some((effect, table, depth)) = self.pending.pop() {
+            match effect {
+                Effect::Send => return Onward::Passes,
+                Effect::SendLater(sends) => self.sends_later = *sends,
+                Effect::Write(bits) => self.written = std::mem::take(&mut self.written).and(bits),
+                Effect::Enter(_) if depth >= MAX_DEPTH || self.tables_passed >= MAX_STEPS => {
                     return Onward::Loops;
                 }
-                Step::Enter(next) => {
+                Effect::Enter(next) => {
                     self.next = (*next, depth + usize::from(*next <= table));
                     return Onward::Enters;
                 }
@@ -226,8 +229,8 @@ impl Run<'_> {
 }
 
 impl Table {
-    fn steps(&self) -> &[Vec<Step>] {
-        &self.steps[..self.rules.len()]
+    fn effects(&self) -> &[Vec<Effect>] {
+        &self.effects[..self.rules.len()]
     }
 }
 
@@ -246,30 +249,36 @@ fn is_register(id: FieldId) -> bool {
     id == key::METADATA.id() || (nxm::REG0.id()..=nxm::REG8.id()).contains(&id)
 }
 
-fn steps_of(flow: &FlowMod) -> Vec<Step> {
-    let (mut instructions, mut steps) = (Vec::from_iter(&flow.instructions), Vec::new());
+fn effects_of(flow: &FlowMod) -> Vec<Effect> {
+    let (mut instructions, mut effects) = (Vec::from_iter(&flow.instructions), Vec::new());
     instructions.sort_by_key(|instruction| rank(instruction));
     for instruction in instructions {
         match instruction {
-            Instruction::ApplyActions(actions) => steps.extend(actions.iter().filter_map(step_of)),
-            Instruction::ClearActions => steps.push(Step::SendLater(false)),
+            Instruction::ApplyActions(actions) => {
+                effects.extend(actions.iter().filter_map(effect_of))
+            }
+            Instruction::ClearActions => effects.push(Effect::SendLater(false)),
             Instruction::WriteActions(actions) => {
-                let mut all = actions.iter().filter_map(step_of);
-                let sends = all.any(|step| !matches!(step, Step::Write(_)));
-                steps.extend(sends.then_some(Step::SendLater(true)));
+                let mut all = actions.iter().filter_map(effect_of);
+                let sends = all.any(|effect| !matches!(effect, Effect::Write(_)));
+                effects.extend(sends.then_some(Effect::SendLater(true)));
             }
             Instruction::WriteMetadata { metadata, mask } => {
-                steps.push(Step::Write(Cube::any().with_masked(key::METADATA, *metadata, *mask)));
+                effects.push(Effect::Write(Cube::any().with_masked(
+                    key::METADATA,
+                    *metadata,
+                    *mask,
+                )));
             }
-            Instruction::GotoTable(table) => steps.push(Step::Enter(*table)),
+            Instruction::GotoTable(table) => effects.push(Effect::Enter(*table)),
             Instruction::Meter(_) | Instruction::StatTrigger { .. } => {}
-            Instruction::Unknown { .. } => steps.push(Step::Send),
+            Instruction::Unknown { .. } => effects.push(Effect::Send),
         }
     }
-    if steps.contains(&Step::Send) { vec![Step::Send] } else { steps }
+    if effects.contains(&Effect::Send) { vec![Effect::Send] } else { effects }
 }
 
-fn step_of(action: &Action) -> Option<Step> {
+fn effect_of(action: &Action) -> Option<Effect> {
     let mut action = action.clone();
     rewrite(&mut action);
     Some(match action {
@@ -278,23 +287,35 @@ fn step_of(action: &Action) -> Option<Step> {
             let has_other_name = halves(id).is_some() || id == nxm::VLAN_TCI.id();
             let field = Field::raw(id, field.value(), field.mask()).filter(|_| !has_other_name);
             let bits = field.and_then(|field| Cube::of(&[field].into_iter().collect()));
-            bits.map_or(Step::Send, Step::Write)
+            bits.map_or(Effect::Send, Effect::Write)
         }
         Action::PushVlan(_) => {
             let present = key::VLAN_PRESENT;
-            Step::Write(Cube::any().with_masked(key::VLAN_VID, present, present))
+            Effect::Write(Cube::any().with_masked(key::VLAN_VID, present, present))
         }
-        Action::PopVlan => Step::Write(in_vlan(0)),
+        Action::PopVlan => Effect::Write(in_vlan(0)),
         Action::SetQueue(_) | Action::Meter(_) | Action::DecNwTtl => return None,
         Action::Nicira(action) => match *action {
             NiciraAction::ResubmitTable { table, in_port }
                 if table != TableId::ALL && PortNo::from(in_port) == PortNo::IN_PORT =>
             {
-                Step::Enter(table)
+                Effect::Enter(table)
             }
             NiciraAction::Note(_) | NiciraAction::FinTimeout { .. } => return None,
-            _ => Step::Send,
+            _ => Effect::Send,
         },
-        _ => Step::Send,
+        _ => Effect::Send,
     })
+}
+
+/// Returns when an instruction is carried out (OpenFlow 1.3.5 §5.9).
+pub(crate) fn rank(instruction: &Instruction) -> u8 {
+    match instruction {
+        Instruction::Meter(_) | Instruction::StatTrigger { .. } => 0,
+        Instruction::ApplyActions(_) => 1,
+        Instruction::ClearActions => 2,
+        Instruction::WriteActions(_) => 3,
+        Instruction::WriteMetadata { .. } => 4,
+        Instruction::GotoTable(_) | Instruction::Unknown { .. } => 5,
+    }
 }

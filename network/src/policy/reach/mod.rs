@@ -19,6 +19,7 @@ mod tests;
 
 pub use changes::{AccessChange, AccessChanges};
 pub use expectations::{Broken, Outcome};
+pub(crate) use flows::{MAX_DEPTH, MAX_STEPS, rank};
 
 use super::cube::Cube;
 use super::entries::Entries;
