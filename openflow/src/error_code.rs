@@ -148,7 +148,10 @@ const IN_1_0: [(ErrorCode, ErrorCode); 11] = [
 
 impl fmt::Display for ErrorCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} code {}", self.kind_name(), self.code)
+        match self.name() {
+            Some(name) => f.write_str(name),
+            None => write!(f, "{} code {}", self.kind_name(), self.code),
+        }
     }
 }
 
@@ -463,6 +466,12 @@ mod tests {
         assert_eq!(ErrorCode { kind: 18, code: 0 }.name(), None);
         assert_eq!(ErrorCode::BUNDLE_TYPE.kind_name(), "OFPET_BUNDLE_FAILED");
         assert_eq!(ErrorCode::BUNDLE_TYPE.name(), Some("OFPBFC_BAD_TYPE"));
+    }
+
+    #[test]
+    fn a_code_prints_its_name_if_it_has_one() {
+        assert_eq!(ErrorCode::FLOW_MOD_TABLE_FULL.to_string(), "OFPFMFC_TABLE_FULL");
+        assert_eq!(ErrorCode { kind: 5, code: 99 }.to_string(), "OFPET_FLOW_MOD_FAILED code 99");
     }
 
     #[test]
