@@ -71,7 +71,9 @@ pub fn describe_state(state: &State) -> (&'static str, String) {
         State::Removed => "removed",
         State::InUse => "in-use",
         State::Unknown => "unknown",
-        State::NoPort(port) => return ("no-port", format!("the switch has no port {port:?}")),
+        State::NoPort(port) => {
+            return ("no-port", format!("the switch has no port {port:?}, or several"));
+        }
         State::Expired => "expired",
         State::OnLink => {
             return (

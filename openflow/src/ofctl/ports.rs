@@ -10,8 +10,13 @@ use crate::nicira::ShortPort;
 ///
 /// `()` has none: ports are numbers then, but for the reserved ones.
 pub trait Ports {
-    /// Returns the port that has this name.
+    /// Returns the port that has this name, unless several have it.
     fn number(&self, name: &str) -> Option<PortNo>;
+
+    /// Returns all ports that have this name. OpenFlow cuts names after 15 bytes, so they may be several.
+    fn numbers(&self, name: &str) -> Vec<PortNo> {
+        Vec::from_iter(self.number(name))
+    }
 
     /// Returns the name of a port.
     fn name(&self, port: PortNo) -> Option<Cow<'_, str>>;

@@ -164,6 +164,8 @@ impl Reader {
         let Some(missing) = written.ports().find(|name| ports.number(name).is_none()) else {
             return Ok(());
         };
+        let ambiguous = |why| Status::invalid_argument(format!("{object}: {why}"));
+        ports.check_unique(missing).map_err(ambiguous)?;
         let mut names: Vec<_> = ports.names().take(MAX_LISTED).collect();
         names.extend((ports.names().len() > MAX_LISTED).then_some("..."));
         let (switch, names) = (Named(self.dpid), names.join(", "));

@@ -18,7 +18,7 @@ pub(crate) mod selector;
 pub(crate) mod tests;
 mod warnings;
 
-pub use names::{Sets, check_set};
+pub use names::{Sets, check_set, inner_set};
 pub use numbering::Numbering;
 pub use parse::NoRule;
 pub use warnings::Warning;
@@ -134,6 +134,13 @@ impl Rule {
         self.value_of("name")
     }
 
+    /// Returns the names of the sets in it.
+    pub fn sets(&self) -> impl Iterator<Item = String> {
+        let hosts =
+            parse::items(&self.text).into_iter().filter(|(key, _)| key == "from" || key == "to");
+        hosts.flat_map(|(_, values)| values).filter_map(inner_set)
+    }
+
     /// Returns whether the nodes log the packets that it denies.
     pub(crate) fn logs(&self) -> bool {
         self.value_of("log").and_then(parse::boolean).unwrap_or(false)
@@ -222,6 +229,17 @@ impl ParsedList {
             rules.find(|(_, it)| it.ports_at(ports).is_some_and(|found| found.is_empty()))?;
         selector.ports.iter().find_map(|port| {
             if let PortName::Name(name) = port { Some((index, &**name)) } else { None }
+        })
+    }
+
+    /// Returns the names of ports in its rules, each with the index of its rule.
+    pub fn port_names(&self) -> impl Iterator<Item = (usize, &str)> {
+        self.rules.iter().enumerate().flat_map(|(index, rule)| {
+            let ports = rule.selector.ports.iter().chain(&rule.effects.mirrors);
+            ports.filter_map(move |port| match port {
+                PortName::Name(name) => Some((index, &**name)),
+                PortName::Number(_) => None,
+            })
         })
     }
 

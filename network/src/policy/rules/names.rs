@@ -32,7 +32,7 @@ pub fn check_set(name: &str, members: &[String]) -> Result<(), NoRule> {
 }
 
 /// Returns the name of the set that a member stands for, if it is one.
-pub(crate) fn inner_set(text: &str) -> Option<String> {
+pub fn inner_set(text: &str) -> Option<String> {
     Some(text.trim().to_ascii_lowercase()).filter(|name| is_set_name(name) && member(text).is_err())
 }
 

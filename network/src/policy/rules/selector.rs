@@ -85,8 +85,11 @@ impl Selector {
 
     /// Returns the numbers of its ports at a switch, or `None` if any port will do.
     pub(crate) fn ports_at(&self, names: &dyn Ports) -> Option<Vec<PortNo>> {
-        (!self.ports.is_empty())
-            .then(|| self.ports.iter().filter_map(|it| it.number(names)).collect())
+        let numbers = |port: &PortName| match port {
+            PortName::Number(number) => vec![*number],
+            PortName::Name(name) => names.numbers(name),
+        };
+        (!self.ports.is_empty()).then(|| self.ports.iter().flat_map(numbers).collect())
     }
 }
 

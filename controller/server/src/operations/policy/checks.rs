@@ -85,6 +85,11 @@ impl Operations {
         let (Some((version, setup)), name) = (self.setup_of(dpid, policy), Named(dpid)) else {
             return Ok(());
         };
+        for (index, port) in policy.rules_of(dpid).iter().flat_map(|list| list.port_names()) {
+            setup.port_names.check_unique(port).map_err(|why| {
+                Status::invalid_argument(format!("rule {} of switch {name}: {why}", index + 1))
+            })?;
+        }
         let missing = policy.rules_of(dpid).and_then(|list| list.missing_port(&*setup.port_names));
         warnings.extend(missing.map(|(index, port)| {
             format!(

@@ -46,7 +46,7 @@ impl Operations {
         match directory.find(station) {
             None => {
                 let names = self.node.registry.port_names(dpid).unwrap_or_default();
-                let ports = names.names().filter_map(|name| names.number(name));
+                let ports = names.names().flat_map(|name| names.numbers(name));
                 let mut ports: Vec<_> = ports
                     .filter(|port| {
                         port.0 < PortNo::MAX.0
