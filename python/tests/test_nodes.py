@@ -35,7 +35,7 @@ def test_another_node_makes_a_change_that_was_not_begun() -> None:
     with fake(NO_LEADER) as first, fake(FORGOTTEN) as second:
         with Client(f"{nobody},{first.admin},{second.admin}") as client:
             client.forget("s1")
-        assert first.asked == second.asked == ["DELETE /v1/switches/0000000000000001"]
+        assert first.asked == second.asked == ["DELETE /v1/switches/s1"]
 
 
 @pytest.mark.parametrize("failure", [LOST, UNKNOWN])

@@ -6,7 +6,7 @@ use super::exit::{Exit, Failure};
 use super::out::{self, Format};
 use super::{connection, policy, request};
 use balance::{Input, LOAD_OF_ONE, NodeId, Rule};
-use baton_proto::admin::{Declared, ListDeclaredReply, Policy, ShowPlacementRequest};
+use baton_proto::admin::{Declared, ListDeclaredReply, Policy, ShowPlacementRequest, Switch};
 use baton_proto::client::Client;
 use baton_server::file::rules_among;
 use network::declared::Written;
@@ -37,20 +37,20 @@ type Objects = BTreeMap<String, Value>;
 pub(super) async fn export(mut client: Client, common: &Common, view: View) -> Result<(), Failure> {
     let switches = list(&mut client, common, None, None, view, false).await?;
     let policy = policy::show(&mut client, common, view).await?;
+    let name = naming(&super::switch::all(&mut client, common).await?);
     let mut switches: BTreeMap<_, _> =
-        switches.into_iter().map(|switch| (out::short(&switch.dpid), objects(switch))).collect();
+        switches.into_iter().map(|switch| (name(&switch.dpid), objects(switch))).collect();
     for (dpid, list) in
         policy.lists.iter().flat_map(|list| list.switches.iter().map(move |dpid| (dpid, list)))
     {
         let is_all = *dpid == network::EVERY_SWITCH.to_string();
-        let objects =
-            switches.entry(if is_all { "*".to_owned() } else { out::short(dpid) }).or_default();
+        let objects = switches.entry(if is_all { "*".to_owned() } else { name(dpid) }).or_default();
         objects.insert("rules".to_owned(), list.rules.iter().map(rule).collect());
         objects.extend(list.default_deny.then(|| ("default".to_owned(), "deny".into())));
     }
     for all in policy.bonds.chunk_by(|one, other| one.dpid == other.dpid) {
         switches
-            .entry(out::short(&all[0].dpid))
+            .entry(name(&all[0].dpid))
             .or_default()
             .insert("bonds".to_owned(), all.iter().map(|it| json!(it.ports)).collect());
     }
@@ -59,12 +59,24 @@ pub(super) async fn export(mut client: Client, common: &Common, view: View) -> R
         policy: sections(&policy),
         switches,
         connections: if_permitted("connections", connections(&mut client, common, view).await)?,
-        placement: if_permitted("placement", placement(&mut client, common, view).await)?,
+        placement: if_permitted("placement", placement(&mut client, common, view, name).await)?,
         apps: if_permitted("apps", super::apps::configs(&mut client, common).await)?
             .unwrap_or_default(),
     };
     let format = if common.output == Format::Json { Format::Json } else { Format::Yaml };
     out::show(format, &file, |_| String::new())
+}
+
+/// Returns the text for a datapath id.
+type Naming = fn(&str) -> String;
+
+/// Chooses datapath ids if a bridge is named like the id of another switch, since `apply` refuses such a name as ambiguous.
+fn naming(switches: &[Switch]) -> Naming {
+    let misleads = |switch: &Switch| {
+        let as_id = switch.bridge.as_deref().and_then(baton_config::switch);
+        as_id.is_some_and(|dpid| dpid.to_string() != switch.dpid)
+    };
+    if switches.iter().any(misleads) { str::to_owned } else { out::short }
 }
 
 /// Returns a section, unless the user belongs to a tenant and may not read it.
@@ -154,17 +166,23 @@ async fn connections(
     Ok(items.collect())
 }
 
-async fn placement(client: &mut Client, common: &Common, view: View) -> Result<Value, Failure> {
+async fn placement(
+    client: &mut Client,
+    common: &Common,
+    view: View,
+    name: Naming,
+) -> Result<Value, Failure> {
     const WHAT: &str = "the placement could not be read";
     let asked = request(common, ShowPlacementRequest { outlook: true, stale: view.stale });
     let reply = client.show_placement(asked).await;
     let outlook = reply.map_err(|status| Failure::from_status(WHAT, &status))?.into_inner().outlook;
     let cluster = serde_json::from_str(&outlook);
-    Ok(placement_of(&cluster.map_err(|error| Failure::new(Exit::Failed, WHAT, error.to_string()))?))
+    let cluster = cluster.map_err(|error| Failure::new(Exit::Failed, WHAT, error.to_string()))?;
+    Ok(placement_of(&cluster, name))
 }
 
 /// Returns the section `placement` that gives a cluster its regions and rules.
-fn placement_of(cluster: &Input) -> Value {
+fn placement_of(cluster: &Input, name: Naming) -> Value {
     let mut nodes = BTreeMap::<NodeId, Map<String, Value>>::new();
     let mut set = |node: NodeId, key: &str, value: Value| {
         nodes.entry(node).or_default().extend([("id".into(), node.0.into()), (key.into(), value)]);
@@ -172,7 +190,7 @@ fn placement_of(cluster: &Input) -> Value {
     for (&id, node) in cluster.nodes.iter().filter(|(_, node)| !node.region.is_empty()) {
         set(id, "region", node.region.clone().into());
     }
-    let name = |dpid: &Dpid| out::short(&dpid.to_string());
+    let name = |dpid: &Dpid| name(&dpid.to_string());
     let names = |switches: &BTreeSet<Dpid>| switches.iter().map(name).collect::<Vec<_>>();
     let mut rules = Vec::new();
     for rule in &cluster.rules {
@@ -204,4 +222,18 @@ fn placement_of(cluster: &Input) -> Value {
         }
     }
     json!({ "nodes": nodes.into_values().collect::<Vec<_>>(), "rules": rules })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_that_are_set_by_hand_are_written_out() {
+        const ID: &str = "00000000000003e7";
+        for (bridge, written) in [("s999", "s999"), ("leaf", "s999"), ("s7", ID)] {
+            let switch = Switch { dpid: ID.into(), bridge: Some(bridge.into()), ..<_>::default() };
+            assert_eq!(naming(&[switch])(ID), written);
+        }
+    }
 }

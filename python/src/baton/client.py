@@ -439,7 +439,10 @@ class Client:
         return "/".join(["/v1/switches", self._dpid(switch), *(quote(part, safe="") for part in rest)])
 
     def _dpid(self, switch: str | int) -> str:
-        """Returns the datapath id of a switch. Text that is no id may be the name of one connected bridge."""
+        """Returns a switch as the API takes it. Text that is no id may be the name of one connected bridge."""
+        # Only the node knows whether a name like s16 is that of a bridge with another id.
+        if isinstance(switch, str) and switch[:1] in ("s", "S") and switch[1:].isdecimal():
+            return switch
         try:
             return dpid_of(switch)
         except InvalidRequestError:
