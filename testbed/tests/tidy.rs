@@ -20,6 +20,8 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     // `uzers` reads the user database, which rustix does not.
     ("controller/platform", "rustix tokio uzers"),
     ("consensus/names", "serde"),
+    // The only crate that names a YAML library.
+    ("controller/yaml", "serde serde-saphyr"),
     ("openflow/ovsdb", "openflow names serde_json thiserror"),
     ("openflow/vswitch", "openflow bytes"),
     // The hashes are pure: they have no seed, or the caller supplies it.
@@ -72,7 +74,7 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     // `postcard` measures log commands. `rustix` gives the host name.
     ("controller/server", "openflow tables network migration balance consensus baton-app baton-pki platform baton-proto baton-node
         state seat baton-config baton-metrics baton-log baton-transport baton-registry axum base64 bytes form_urlencoded getrandom
-        hyper hyper-util postcard prost rustix rustls serde serde_json ipnet serde_path_to_error serde_norway serde-saphyr strsim
+        hyper hyper-util postcard prost rustix rustls serde serde_json ipnet baton-yaml strsim
         thiserror tokio-stream tokio tonic-health tonic-reflection tonic tracing-appender tracing"),
     // `baton-node` checks the nodes' settings. `futures-util` waits for thousands of switches at once.
     // `balance` plans in virtual time too. `distrs` has Student's t.
@@ -80,12 +82,12 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     // `time` reads the dates of traces.
     ("controller/lab", "openflow balance consensus migration platform vswitch baton-node baton-pki baton-proto state seat
         baton-config bytes clap csv distrs futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
-        serde_norway tempfile thiserror time tokio tokio-rustls toml tonic"),
+        baton-yaml tempfile thiserror time tokio tokio-rustls toml tonic"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow network ovsdb migration balance consensus vswitch baton-lab baton-app baton-addresses baton-chains
         baton-moves baton-multicast baton-schedules baton-pki baton-proto baton-node baton-server platform state baton-config
         baton-metrics baton-log baton-registry axum bytes clap clap_complete clap_mangen comfy-table prost getrandom rustix rustls
-        serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic tracing"),
+        serde serde_json baton-yaml tar thiserror tokio-stream tokio toml tonic tracing"),
     ("testbed/worlds", "openflow network migration baton-app guest vswitch state seat session-core bytes clap serde stateright"),
     ("testbed", "openflow migration consensus baton-lab baton-proto platform worlds vswitch state bytes clap futures-util
         hdrhistogram rustix rustls serde serde_json tempfile thiserror tokio tokio-rustls tonic"),

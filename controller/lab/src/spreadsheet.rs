@@ -3,7 +3,7 @@
 //! A nested field gets the column `outer_inner`. A list of plain values is one cell with spaces, and any other list is JSON.
 
 use baton_node::visible::{Place, visible};
-use serde_norway::Value;
+use baton_yaml::{Node, Value};
 
 /// Rows of cells under named columns.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -29,10 +29,8 @@ impl Table {
     pub fn of_json(template: &str, records: &str) -> serde_json::Result<Self> {
         // A YAML value keeps the order of fields.
         let template: Value = serde_json::from_str(template)?;
-        let records = match serde_json::from_str(records)? {
-            Value::Sequence(records) => records,
-            record => vec![record],
-        };
+        let records: Value = serde_json::from_str(records)?;
+        let records = records.as_list();
         // A field that is a record anywhere has no column of its own where it is absent.
         let mut nested = Vec::new();
         records.iter().chain([&template]).for_each(|record| find_nested("", record, &mut nested));
@@ -40,7 +38,7 @@ impl Table {
         if !template.is_null() {
             table.flatten("", &template, &mut Vec::new());
         }
-        for record in &records {
+        for record in records {
             let mut row = Vec::new();
             table.flatten("", record, &mut row);
             table.rows.push(row);
@@ -88,14 +86,14 @@ impl Table {
 
     fn flatten(&mut self, name: &str, value: &Value, row: &mut Vec<String>) {
         let place = self.columns.iter().position(|column| column == name);
-        match value {
-            Value::Mapping(fields) => {
-                for (key, value) in fields {
+        match &value.content {
+            Node::Map(fields) => {
+                for (key, value) in fields.iter() {
                     self.flatten(&inner(name, key), value, row);
                 }
             }
-            Value::Null if self.nested.iter().any(|it| it == name) => {}
-            value => {
+            _ if value.is_null() && self.nested.iter().any(|it| it == name) => {}
+            _ => {
                 let place = place.unwrap_or_else(|| {
                     self.columns.push(name.to_owned());
                     self.columns.len() - 1
@@ -108,12 +106,12 @@ impl Table {
 }
 
 fn inner(outer: &str, key: &Value) -> String {
-    let key = key.as_str().unwrap_or_default();
+    let key = key.text().unwrap_or_default();
     if outer.is_empty() { key.to_owned() } else { format!("{outer}_{key}") }
 }
 
 fn find_nested(name: &str, value: &Value, nested: &mut Vec<String>) {
-    let Value::Mapping(fields) = value else { return };
+    let Node::Map(fields) = &value.content else { return };
     if !nested.iter().any(|it| it == name) {
         nested.push(name.to_owned());
     }
@@ -121,15 +119,15 @@ fn find_nested(name: &str, value: &Value, nested: &mut Vec<String>) {
 }
 
 fn cell(value: &Value) -> String {
-    let is_plain = |value: &Value| !value.is_mapping() && !value.is_sequence();
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => as_text(text),
-        Value::Sequence(items) if items.iter().all(is_plain) => {
+    let is_scalar = |value: &Value| matches!(value.content, Node::Plain(_) | Node::Text(_));
+    match &value.content {
+        _ if value.is_null() => String::new(),
+        Node::Text(text) => as_text(text),
+        Node::List(items) if items.iter().all(is_scalar) => {
             items.iter().map(cell).collect::<Vec<_>>().join(" ")
         }
-        Value::Bool(_) | Value::Number(_) => serde_json::to_string(value).unwrap_or_default(),
-        other => as_text(&serde_json::to_string(other).unwrap_or_default()),
+        Node::Plain(_) => serde_json::to_string(value).unwrap_or_default(),
+        _ => as_text(&serde_json::to_string(value).unwrap_or_default()),
     }
 }
 

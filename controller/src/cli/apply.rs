@@ -5,7 +5,6 @@ use super::exit::{Exit, Failure};
 use super::{actor, connect, out, request_within};
 use baton_proto::APPLY_FAILURE;
 use baton_proto::admin::{AccessChange, ApplyRequest, Difference, GroupMove};
-use baton_server::file::limits;
 use std::io::{self, Read};
 use std::path::Path;
 use std::time::Duration;
@@ -32,14 +31,15 @@ pub(super) async fn apply(common: &Common, args: Apply) -> Result<(), Failure> {
 /// Returns the text of a file, or of standard input for `-`.
 pub(super) fn read(path: &Path) -> Result<String, String> {
     let mut bytes = Vec::new();
-    let mut read =
-        |source: &mut dyn Read| source.take(limits::MAX_BYTES as u64 + 1).read_to_end(&mut bytes);
+    let mut read = |source: &mut dyn Read| {
+        source.take(baton_yaml::MAX_BYTES as u64 + 1).read_to_end(&mut bytes)
+    };
     let length = if path == Path::new("-") {
         read(&mut io::stdin())
     } else {
         std::fs::File::open(path).and_then(|mut file| read(&mut file))
     };
-    limits::check_length(length.map_err(|error| error.to_string())?)?;
+    baton_yaml::check_length(length.map_err(|error| error.to_string())?)?;
     baton_config::text::decode(&bytes)
 }
 

@@ -9,7 +9,6 @@ use baton_config::text;
 use baton_lab::experiment::{CaseSummary, EXAMPLES, Ending, Experiment, Folder, Kind, Setting};
 use baton_lab::harness::{Diallers, Distances, Proxy};
 use baton_lab::topology::{Network, Place};
-use baton_server::file::limits;
 use serde_json::json;
 use std::cell::Cell;
 use std::io::{self, IsTerminal};
@@ -81,9 +80,7 @@ fn read(file: &Path) -> Result<Experiment, Failure> {
 }
 
 fn text_of(file: &Path) -> Result<String, Failure> {
-    let text = apply::read(file).map(|it| text::tidy(&it));
-    let checked = text.and_then(|text| limits::check_shape(&text).map(|()| text));
-    checked.map_err(|why| wrong(file, why))
+    apply::read(file).map(|it| text::tidy(&it)).map_err(|why| wrong(file, why))
 }
 
 fn home_of(file: &Path) -> &Path {

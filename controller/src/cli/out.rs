@@ -64,7 +64,7 @@ fn show_any(
 
 trait Record {
     fn json(&self) -> serde_json::Result<String>;
-    fn yaml(&self) -> serde_norway::Result<String>;
+    fn yaml(&self) -> Result<String, String>;
 }
 
 impl<T: Serialize> Record for T {
@@ -72,8 +72,8 @@ impl<T: Serialize> Record for T {
         serde_json::to_string(self)
     }
 
-    fn yaml(&self) -> serde_norway::Result<String> {
-        serde_norway::to_string(self)
+    fn yaml(&self) -> Result<String, String> {
+        baton_yaml::to_string(self)
     }
 }
 

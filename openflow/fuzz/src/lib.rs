@@ -3,12 +3,8 @@
 #[path = "../../../controller/transport/src/memory/cost.rs"]
 pub mod cost;
 mod frames;
-#[path = "../../../controller/server/src/operations/file/limits.rs"]
-mod limits;
 #[path = "../../../controller/server/src/operations/file/range_syntax.rs"]
 mod range_syntax;
-#[path = "../../../controller/server/src/operations/file/scalars.rs"]
-mod scalars;
 #[path = "../../tests/fuzz/mod.rs"]
 mod targets;
 
@@ -66,8 +62,8 @@ pub fn rules(input: &[u8]) {
 /// Checks that a file within the limits of `baton apply` is read, or refused, in little time and memory. Also reads it as a range.
 pub fn files(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
-    drop(limits::check_shape(&text).and_then(|()| limits::check_aliases(&text)));
-    drop(scalars::protect(&text));
+    drop(baton_yaml::parse(&text));
+    drop(range_syntax::check_spaces(&text));
     let (ports, others) = range_syntax::split_ports(&text);
     assert!(ports.concat().len() + others.concat().len() <= text.len());
     if let Some([first, last]) = range_syntax::address_range(&text) {

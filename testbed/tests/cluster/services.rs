@@ -35,7 +35,7 @@ mod long {
         let lab = start(1).await;
         for (text, code, why) in [
             ("apps: {adresses: {}}", USAGE, "did you mean the service addresses"),
-            ("apps: {multicast: {239.1.1.1: [], 239.1.1.1: []}}", USAGE, "duplicate"),
+            ("apps: {multicast: {239.1.1.1: [], 239.1.1.1: []}}", USAGE, "listed twice"),
             ("apps: {multicast: {239.1.1.1: []}}", REFUSED, "switch "),
         ] {
             let call = apply(&lab.cluster, text, code).await;

@@ -48,7 +48,7 @@ struct File {
     policy_every: Option<Time>,
     warm_up: Option<Time>,
     overheads: Option<Overheads>,
-    compare: Option<serde_norway::Mapping>,
+    compare: Option<baton_yaml::Value>,
     settings: Option<toml::Table>,
     apps: Option<Vec<std::path::PathBuf>>,
     duration: Option<Time>,
@@ -98,7 +98,7 @@ impl Experiment {
     pub fn read(text: &str, home: &Path) -> Result<Self, String> {
         let file = File::parse(text)?;
         let (repetitions, mut sweep) =
-            (file.repetitions.unwrap_or(1), Sweep::of(file.compare.unwrap_or_default())?);
+            (file.repetitions.unwrap_or(1), Sweep::of(&file.compare.unwrap_or_default())?);
         within("repetitions", repetitions, 1..=MAX_REPETITIONS)?;
         let (compare, mut settings, mut cases) =
             (Compare::take(&mut sweep, home)?, Vec::new(), Vec::new());
@@ -137,20 +137,17 @@ impl Network {
 
 impl File {
     fn parse(text: &str) -> Result<Self, String> {
-        serde_norway::from_str(text).map_err(|error| error.to_string())
+        baton_yaml::from_str(text)
     }
 
     /// Returns the file for each combination of a sweep's values.
     fn swept(text: &str, sweep: &Sweep) -> Result<Vec<(Swept, Self)>, String> {
-        let files =
-            sweep.files(serde_norway::from_str(text).map_err(|error| error.to_string())?)?;
-        let keys = |file: &serde_norway::Value| {
-            let all = file.as_mapping().into_iter().flatten().filter(|(_, value)| !value.is_null());
-            all.filter_map(|(key, _)| Some(key.as_str()?.to_owned())).collect()
+        let files = sweep.files(baton_yaml::parse(text)?.root)?;
+        let keys = |file: &baton_yaml::Value| {
+            let all = file.entries().into_iter().flatten().filter(|(_, value)| !value.is_null());
+            all.filter_map(|(key, _)| Some(key.text()?.to_owned())).collect()
         };
-        let read = |(swept, value): (Swept, serde_norway::Value)| match serde_norway::from_value(
-            value.clone(),
-        ) {
+        let read = |(swept, value): (Swept, baton_yaml::Value)| match value.read() {
             Ok(file) => Ok((swept, Self { keys: keys(&value), ..file })),
             Err(error) => {
                 Err(format!("{}: {error}", format!("compare {}", name_of(&swept)).trim()))

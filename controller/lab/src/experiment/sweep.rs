@@ -1,7 +1,7 @@
 //! The section `compare`: keys with their values, and the file as it is for each combination of those.
 
 use super::file::within;
-use serde_norway::{Mapping, Value};
+use baton_yaml::{Node, Value};
 
 /// The keys that are swept, in the order of the file.
 #[derive(Clone, Debug, Default)]
@@ -13,10 +13,9 @@ pub(super) type Swept = Vec<(String, String)>;
 pub(super) const MAX_CASES: usize = 200;
 
 impl Sweep {
-    pub(super) fn of(section: Mapping) -> Result<Self, String> {
-        let entry = |(key, value)| {
-            let (key, values) =
-                (text_of(&key), if let Value::Sequence(all) = value { all } else { vec![value] });
+    pub(super) fn of(section: &Value) -> Result<Self, String> {
+        let entry = |(key, value): &(Value, Value)| {
+            let (key, values) = (text_of(key), value.as_list().to_vec());
             within(&format!("the length of compare.{key}"), values.len(), 0..=MAX_CASES)?;
             let twice = values.iter().enumerate().find(|(at, it)| values[..*at].contains(it));
             match twice {
@@ -32,7 +31,9 @@ impl Sweep {
                 None => Ok((key, values)),
             }
         };
-        section
+        let entries = section.entries().or(section.is_null().then(Vec::new));
+        entries
+            .ok_or_else(|| section.error("compare: expected a map of keys and their values"))?
             .into_iter()
             .filter(|(_, value)| !value.is_null())
             .map(entry)
@@ -70,28 +71,20 @@ impl Sweep {
 fn place_of<'a>(key: &str, file: &'a mut Value) -> Option<&'a mut Value> {
     const MAX_PARTS: usize = 8;
     let key = if key == "rate" { "load.rate" } else { key };
-    key.splitn(MAX_PARTS, '.').try_fold(file, |outer, part| match outer {
-        Value::Sequence(items) => items.get_mut(part.parse::<usize>().ok()?),
-        Value::Mapping(_) | Value::Null => Some(&mut outer[part]),
-        _ => None,
-    })
+    key.splitn(MAX_PARTS, '.').try_fold(file, |outer, part| outer.content.part_mut(part))
 }
 
 fn text_of(value: &Value) -> String {
-    match value {
-        Value::String(text) => text.trim().to_owned(),
-        Value::Null => "none".to_owned(),
-        Value::Bool(it) => it.to_string(),
-        Value::Number(it) => it.to_string(),
-        Value::Sequence(items) => {
+    match &value.content {
+        Node::Plain(_) | Node::Text(_) => value.text().map_or("none", str::trim).to_owned(),
+        Node::List(items) => {
             format!("[{}]", Vec::from_iter(items.iter().map(text_of)).join(", "))
         }
-        Value::Mapping(fields) => {
+        Node::Map(fields) => {
             let fields =
                 fields.iter().map(|(key, it)| format!("{}: {}", text_of(key), text_of(it)));
             format!("{{{}}}", Vec::from_iter(fields).join(", "))
         }
-        Value::Tagged(it) => text_of(&it.value),
     }
 }
 

@@ -169,6 +169,6 @@ pub(super) fn clip(text: &str) -> &str {
 /// How often a stream of events checks that its node follows the log.
 const CONTACT_INTERVAL: Duration = Duration::from_secs(2);
 /// Bytes of a request with a file.
-pub(super) const MAX_APPLY_REQUEST: usize = file::limits::MAX_BYTES + baton_proto::MAX_REQUEST;
+pub(super) const MAX_APPLY_REQUEST: usize = baton_yaml::MAX_BYTES + baton_proto::MAX_REQUEST;
 pub(super) const MAX_ACTOR: usize = 256;
 pub(super) const MAX_DEADLINE_MS: u64 = 600_000;

@@ -200,7 +200,7 @@ mod tests {
             ("{switches: [s1], regions: [mars]}", "no node stands in region"),
         ] {
             let error =
-                read(&serde_norway::from_str(&format!("rules: [{rule}]")).unwrap()).unwrap_err();
+                read(&baton_yaml::from_str(&format!("rules: [{rule}]")).unwrap()).unwrap_err();
             assert!(error.message().contains(why), "{rule}: {error}");
         }
     }

@@ -45,6 +45,8 @@ impl Plan {
     pub(super) async fn of(job: &Arc<Job>) -> Result<Self, Status> {
         job.operations.catch_up().await.map_err(failed(NOT_APPLIED))?;
         let before = job.operations.node.consensus.read(Ownership::clone);
+        let unknown = |why| super::failure("file", "the file", Status::invalid_argument(why));
+        job.file.check_sets(&before.policy().sets).map_err(unknown)?;
         let mut plan = Self {
             steps: Vec::new(),
             reply: ApplyReply::default(),

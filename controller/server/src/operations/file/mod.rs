@@ -22,36 +22,36 @@
 //! ```
 
 mod footprint;
-mod json;
-pub mod limits;
 mod placement;
 mod range_syntax;
 mod ranges;
 pub(crate) mod rule_flows;
 mod rules;
-mod scalars;
+#[cfg(test)]
+mod slips;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use footprint::Footprint;
 pub use rule_flows::rules_among;
 
-use super::{Names, read_connection};
+use super::{Names, clip, read_connection};
 use crate::cost;
 use baton_proto::admin::{
     Bond, ConnectionChange, Gateway, Placement, Policy, RuleList, StaticRoute,
 };
 use baton_transport::memory::Reservation;
+use baton_yaml::{Document, Located, Value};
 use network::connection::Pair;
 use network::declared::{Spec, Written};
+use network::rules::{NoRule, Sets};
 use network::{EVERY_SWITCH, MAX_POLICY_BYTES, Mode};
 use openflow::Dpid;
 use ranges::Ranges;
-use rules::{Keys, Rule};
+use rules::{Denies, Keys, Rule, required};
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, Deserializer, MapAccess, Visitor};
-use serde_norway::Mapping;
 use state::{MAX_SWITCHES, ObjectKind};
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -74,6 +74,8 @@ pub(crate) struct File {
     /// The parts of the policy that the file has a section for.
     pub(crate) replaces: Vec<String>,
     pub(crate) placement: Option<Placement>,
+    /// The sets that it uses and does not define, each with the first line that does.
+    other_sets: BTreeMap<String, Located<()>>,
     /// The section of each application.
     pub(crate) apps: Option<BTreeMap<String, serde_json::Value>>,
 }
@@ -83,79 +85,46 @@ pub(crate) type Connections = BTreeMap<String, (Pair, bool)>;
 
 /// The file, as it is written.
 #[derive(Debug, Deserialize)]
-#[serde(
-    deny_unknown_fields,
-    expecting = "the contents of a file: a map with keys such as `switches`"
-)]
+#[serde(deny_unknown_fields)]
 struct RawFile {
     #[serde(default)]
-    switches: Switches,
+    switches: BTreeMap<Located<String>, Option<Objects>>,
     /// For every switch of the file, after its own.
     #[serde(default, deserialize_with = "present")]
-    rules: Option<Vec<Rule>>,
-    default: Option<String>,
+    rules: Option<Vec<Located<Rule>>>,
+    #[serde(default, deserialize_with = "required")]
+    default: Option<Denies>,
+    #[serde(default, deserialize_with = "required")]
     stateful: Option<bool>,
-    forwarding: Option<String>,
+    forwarding: Option<Located<String>>,
     #[serde(default, deserialize_with = "present")]
-    sets: Option<Mapping>,
+    sets: Option<Value>,
     #[serde(default, deserialize_with = "present")]
-    gateways: Option<Vec<Gateway>>,
+    gateways: Option<Vec<Located<Gateway>>>,
     #[serde(default, deserialize_with = "present")]
-    routes: Option<Vec<StaticRoute>>,
+    routes: Option<Vec<Located<StaticRoute>>>,
     #[serde(default, deserialize_with = "present")]
-    expect: Option<Vec<Rule>>,
-    connections: Option<Vec<ConnectionChange>>,
+    expect: Option<Vec<Located<Rule>>>,
+    connections: Option<Vec<Located<ConnectionChange>>>,
     placement: Option<placement::Section>,
-    /// Unlike a map of JSON, this refuses a repeated key at any depth.
     #[serde(default, deserialize_with = "present")]
-    apps: Option<Mapping>,
-}
-
-/// The section `switches`. A plain map would drop the objects of a switch that is listed twice.
-#[derive(Debug, Default)]
-struct Switches(BTreeMap<String, Option<Objects>>);
-
-impl<'de> Deserialize<'de> for Switches {
-    fn deserialize<D: Deserializer<'de>>(section: D) -> Result<Self, D::Error> {
-        section.deserialize_map(Self::default())
-    }
-}
-
-impl<'de> Visitor<'de> for Switches {
-    type Value = Self;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a map")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
-        while let Some(switch) = map.next_key::<String>()? {
-            if self.0.contains_key(&switch) {
-                return Err(de::Error::custom(format!("{switch} is listed twice")));
-            }
-            if self.0.len() == MAX_SWITCHES {
-                return Err(de::Error::custom(format!(
-                    "more than {MAX_SWITCHES} switches, which is the maximum"
-                )));
-            }
-            self.0.insert(switch, map.next_value()?);
-        }
-        Ok(self)
-    }
+    apps: Option<Value>,
 }
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Objects {
-    flows: Vec<Flow>,
-    groups: Vec<Group>,
-    meters: Vec<Meter>,
-    ports: Vec<String>,
+    flows: Vec<Located<Flow>>,
+    groups: Vec<Located<Group>>,
+    meters: Vec<Located<Meter>>,
+    ports: Vec<Located<String>>,
     #[serde(deserialize_with = "present")]
-    bonds: Option<Vec<Vec<serde_norway::Value>>>,
+    bonds: Option<Vec<Located<Vec<Value>>>>,
     #[serde(deserialize_with = "present")]
-    rules: Option<Vec<Rule>>,
-    default: Option<String>,
+    rules: Option<Vec<Located<Rule>>>,
+    #[serde(deserialize_with = "required")]
+    default: Option<Denies>,
+    #[serde(deserialize_with = "required")]
     stateful: Option<bool>,
 }
 
@@ -226,6 +195,14 @@ impl File {
         self.policy.lists.get(*self.list_places.get(&dpid.to_string())?)
     }
 
+    /// Refuses it if it uses a set that neither it nor the cluster has.
+    pub(crate) fn check_sets(&self, stored: &Sets) -> Result<(), String> {
+        match self.other_sets.iter().find(|(name, _)| !stored.contains_key(*name)) {
+            Some((name, place)) => Err(place.error(NoRule::UnknownSet(name.clone()))),
+            None => Ok(()),
+        }
+    }
+
     /// Returns whether it has a section that concerns more than its switches.
     pub(crate) fn concerns_cluster(&self) -> bool {
         let has_policy = !self.replaces.is_empty() || !self.policy.forwarding.is_empty();
@@ -249,17 +226,23 @@ pub(crate) fn parse_within(
     may_close: bool,
     memory: &mut Reservation,
 ) -> Result<File, Status> {
-    limits::check_length(text.len()).map_err(Status::invalid_argument)?;
-    let written = cost::of_yaml(text.as_bytes());
-    memory.grow_to(written)?;
-    let text = &json::as_yaml(text).unwrap_or_else(|| {
-        let text = baton_config::text::tidy(text);
-        json::as_yaml(&text).unwrap_or(text)
-    });
-    let bytes = written.max(limits::alias_cost(text).map_err(Status::invalid_argument)?);
+    baton_yaml::check_length(text.len()).map_err(Status::invalid_argument)?;
+    let mut bytes = cost::of_yaml(text.as_bytes());
     memory.grow_to(bytes)?;
+    // The strings of JSON may have characters that would otherwise count as line breaks.
+    let document = match serde_json::from_str(text.trim_start_matches('\u{feff}')) {
+        Ok(de::IgnoredAny) => baton_yaml::parse(text),
+        Err(_) => baton_yaml::parse(&baton_config::text::tidy(text)),
+    };
+    let Document { root, size, has_aliases } = document.map_err(Status::invalid_argument)?;
+    if has_aliases {
+        bytes = bytes.max(size.values * cost::YAML_VALUE + size.bytes * cost::BYTE);
+    }
+    memory.grow_to(bytes)?;
+    let written = root.read().map_err(Status::invalid_argument)?;
+    drop(root);
     let mut ranges = Ranges::new(memory, bytes);
-    read(text, names, may_close, &mut ranges)
+    read(written, names, may_close, &mut ranges)
         .map_err(|why| ranges.shortage.unwrap_or_else(|| Status::invalid_argument(why)))
 }
 
@@ -270,65 +253,82 @@ pub(crate) fn parse(text: &str) -> Result<File, String> {
 }
 
 fn read(
-    text: &str,
+    written: RawFile,
     names: &Names,
     may_close: bool,
     ranges: &mut Ranges<'_>,
 ) -> Result<File, String> {
-    let written: RawFile = limits::read(&scalars::protect(text)?)?;
     let (mut policy, replaces) = policy(&written, ranges)?;
-    let mut switches = written.switches.0;
+    let mut switches = written.switches;
+    if switches.len() > MAX_SWITCHES {
+        return Err(format!("switches: more than {MAX_SWITCHES} switches, which is the maximum"));
+    }
     let for_all =
         Keys { rules: written.rules, default: written.default, stateful: written.stateful };
     let shared = for_all.list(&Keys::default(), ranges)?;
     if switches.is_empty() && shared != RuleList::default() {
         return Err("rules: they apply to the switches of the file, and it names none; next: list them, as in switches: {s1: , s2: }, or all, as in switches: {'*': }".to_owned());
     }
-    let closes_others = shared.default_deny && may_close && !switches.contains_key("*");
-    switches.extend(closes_others.then(|| ("*".to_owned(), None)));
+    let others = Located::from("*".to_owned());
+    let closes_others = shared.default_deny && may_close && !switches.contains_key(&others);
+    switches.extend(closes_others.then_some((others, None)));
     let mut own = BTreeMap::<Dpid, Keys>::new();
     let mut wanted = BTreeMap::<Dpid, Desired>::new();
     let mut footprints = HashMap::new();
-    for (switch, objects) in switches {
-        let dpid = match switch.as_str() {
+    for (key, objects) in switches {
+        let switch = key.as_str();
+        let dpid = match switch {
             "*" => EVERY_SWITCH,
-            name => names.switch(name).map_err(|why| format!("switches: {why}"))?,
+            name => names.switch(name).map_err(|why| key.error(format!("switches: {why}")))?,
         };
-        let Objects { flows, groups, meters, ports, bonds, rules, default, stateful } =
+        let Objects { flows, groups, meters, ports: lists, bonds, rules, default, stateful } =
             objects.unwrap_or_default();
-        let mut ports =
-            ranges.ports(ports).map_err(|why| format!("switch {switch}: ports: {why}"))?;
+        let mut ports = Vec::new();
+        for list in lists {
+            let wrong = |why| list.error(format!("switch {switch}: ports: {why}"));
+            ports.extend(
+                ranges.ports(&list).map_err(wrong)?.into_iter().map(|port| list.with(port)),
+            );
+        }
         if dpid == EVERY_SWITCH
             && (flows.len() + groups.len() + meters.len() + ports.len() > 0 || bonds.is_some())
         {
-            return Err("switch *: it takes only rules, default and stateful".to_owned());
+            return Err(key.error("switch *: it takes only rules, default and stateful"));
         }
         let vlans = if bonds.is_some() { vlans_by_port(&ports) } else { BTreeMap::new() };
-        for members in bonds.into_iter().flat_map(|all| all.into_iter().chain([Vec::new()])) {
-            let members = members.iter().map(rules::word).collect::<Result<Vec<_>, _>>();
-            let members = members.and_then(|it| share_vlans(&it, &vlans, &mut ports).map(|()| it));
-            policy.bonds.push(Bond {
-                dpid: dpid.to_string(),
-                ports: members.map_err(|why| format!("switch {switch}: bonds: {why}"))?,
-            });
+        for bond in bonds.into_iter().flat_map(|all| all.into_iter().chain([Located::default()])) {
+            let wrong = |why| bond.error(format!("switch {switch}: bonds: {why}"));
+            let members =
+                bond.iter().map(rules::word).collect::<Result<Vec<_>, _>>().map_err(wrong)?;
+            let shared = shared_vlans(&members, &vlans).map_err(wrong)?;
+            ports.extend(shared.into_iter().map(|port| bond.with(port)));
+            policy.bonds.push(Bond { dpid: dpid.to_string(), ports: members });
         }
-        let flows = flows.into_iter().map(|it| (ObjectKind::Flow, it.0, it.1));
-        let groups = groups.into_iter().map(|it| (ObjectKind::Group, it.0, it.1));
-        let meters = meters.into_iter().map(|it| (ObjectKind::Meter, it.0, it.1));
-        let ports = ports.iter().map(|it| (ObjectKind::Port, String::new(), Entry::plain(it)));
+        let flows =
+            flows.into_iter().map(|it| (ObjectKind::Flow, it.with(()), it.content.0, it.content.1));
+        let groups = groups
+            .into_iter()
+            .map(|it| (ObjectKind::Group, it.with(()), it.content.0, it.content.1));
+        let meters = meters
+            .into_iter()
+            .map(|it| (ObjectKind::Meter, it.with(()), it.content.0, it.content.1));
+        let ports =
+            ports.iter().map(|it| (ObjectKind::Port, it.with(()), String::new(), Entry::plain(it)));
         let all = wanted.entry(dpid).or_default();
         // The same switch may appear under two spellings.
         let (keys, known) = (Keys { rules, default, stateful }, own.entry(dpid).or_default());
         if *known == Keys::default() {
             *known = keys;
         } else if keys != Keys::default() {
-            return Err(format!("switch {switch}: its rules are listed twice"));
+            return Err(key.error(format!("switch {switch}: its rules are listed twice")));
         }
-        for (kind, name, entry) in flows.chain(groups).chain(meters).chain(ports) {
+        for (kind, place, name, entry) in flows.chain(groups).chain(meters).chain(ports) {
             let Entry { text, adopt, mut permanent } = entry;
             let spec = Written::read(kind, &text).map_err(|error| {
-                format!("switch {switch}: {kind} {text:?}: {}", error.explain(&text))
+                place.error(format!("switch {switch}: {kind} {text:?}: {}", error.explain(&text)))
             })?;
+            check_nothing_is_ignored(&text)
+                .map_err(|why| place.error(format!("switch {switch}: {kind} {text:?}: {why}")))?;
             let footprint =
                 footprints.entry(spec.text().to_owned()).or_insert_with(|| Footprint::of(&spec));
             let name = if name.is_empty() { footprint.place.clone() } else { name };
@@ -336,7 +336,9 @@ fn read(
                 matches!(spec.spec(), Spec::Flow(it) if it.idle_timeout > 0 || it.hard_timeout > 0);
             let entry = Entry { text: spec.text().to_owned(), adopt, permanent };
             if all.insert((kind, name.clone()), entry).is_some() {
-                return Err(format!("switch {switch}: {kind} {name:?} is listed twice"));
+                return Err(
+                    place.error(format!("switch {switch}: {kind} {name:?} is listed twice"))
+                );
             }
         }
     }
@@ -347,7 +349,12 @@ fn read(
         .iter()
         .enumerate()
         .flat_map(|(place, list)| list.switches.iter().map(move |dpid| (dpid.clone(), place)));
+    let mut other_sets = std::mem::take(&mut ranges.used_sets);
+    for set in &policy.sets {
+        other_sets.remove(&set.name);
+    }
     let file = File {
+        other_sets,
         list_places: list_places.collect(),
         closes_others,
         switches: wanted,
@@ -355,14 +362,10 @@ fn read(
         policy,
         replaces,
         connections: written.connections.map(connections).transpose()?,
-        placement: written
-            .placement
-            .map(|section| section.resolve(names))
-            .transpose()
-            .map_err(|why| format!("placement: {why}"))?,
+        placement: written.placement.map(|section| section.resolve(names)).transpose()?,
         apps: written
             .apps
-            .map(|apps| serde_json::to_value(apps).and_then(serde_json::from_value))
+            .map(|apps| apps.read())
             .transpose()
             .map_err(|error| format!("apps: {error}"))?,
     };
@@ -373,49 +376,60 @@ fn read(
     Ok(file)
 }
 
-fn vlans_by_port(ports: &[String]) -> BTreeMap<String, String> {
+/// Refuses what `ovs-ofctl` would skip in silence: a value after a protocol, and all that follows an open parenthesis.
+fn check_nothing_is_ignored(object: &str) -> Result<(), String> {
+    if object.matches('(').count() > object.matches(')').count() {
+        return Err("a parenthesis is not closed".to_owned());
+    }
+    rules::check_protocols(object.split("action").next().unwrap_or_default(), &[])
+}
+
+fn vlans_by_port(ports: &[Located<String>]) -> BTreeMap<String, String> {
     let read = ports.iter().filter_map(|text| Written::read(ObjectKind::Port, text).ok());
     read.filter_map(|port| Some((port.usual_name(), port.text().split_once(',')?.1.to_owned())))
         .collect()
 }
 
-/// Gives all members of a bond the `vlans` that one of them has, and adds those to `ports`.
-fn share_vlans(
+/// Returns the settings that give all members of a bond the `vlans` that one of them has.
+fn shared_vlans(
     members: &[String],
     vlans: &BTreeMap<String, String>,
-    ports: &mut Vec<String>,
-) -> Result<(), String> {
+) -> Result<Vec<String>, String> {
     let mut known = members.iter().filter_map(|member| vlans.get(member));
-    let Some(first) = known.next() else { return Ok(()) };
+    let Some(first) = known.next() else { return Ok(Vec::new()) };
     if known.any(|other| other != first) {
         return Err(format!("the ports {} have different VLANs", members.join(", ")));
     }
     let others = members.iter().filter(|member| !vlans.contains_key(*member));
-    ports.extend(others.map(|member| format!("port={member},{first}")));
-    Ok(())
+    Ok(others.map(|member| format!("port={member},{first}")).collect())
 }
 
 /// Returns the sections about the whole network, and the names of those that the file has.
 fn policy(file: &RawFile, ranges: &mut Ranges<'_>) -> Result<(Policy, Vec<String>), String> {
     let mode = file
         .forwarding
-        .as_deref()
-        .map(str::parse::<Mode>)
-        .transpose()
-        .map_err(|why| format!("forwarding: {why}"))?;
+        .as_ref()
+        .map(|text| text.parse::<Mode>().map_err(|why| text.error(format!("forwarding: {why}"))))
+        .transpose()?;
     let sets = file.sets.as_ref().map(|section| rules::sets(section, ranges)).transpose()?;
-    let expect = file
-        .expect
-        .iter()
-        .flatten()
-        .map(|it| it.read(false, ranges).map_err(|why| format!("expect: {why}")));
+    let expect =
+        file.expect.iter().flatten().map(|rule| rules::read("expect", rule, false, ranges));
+    let gateways = file.gateways.iter().flatten().map(|gateway| {
+        let read = network::Gateway::read(clip(&gateway.address), gateway.vlan);
+        read.map(|_| gateway.content.clone())
+            .map_err(|why| gateway.error(format!("gateways: {why}")))
+    });
+    let routes = file.routes.iter().flatten().map(|route| {
+        let read = network::StaticRoute::read(clip(&route.to), clip(&route.via));
+        read.map(|_| route.content.clone()).map_err(|why| route.error(format!("routes: {why}")))
+    });
     let policy = Policy {
         forwarding: mode.map(|it| it.to_string()).unwrap_or_default(),
         sets: sets.unwrap_or_default(),
         lists: Vec::new(),
         bonds: Vec::new(),
-        gateways: file.gateways.clone().unwrap_or_default(),
-        routes: file.routes.clone().unwrap_or_default(),
+        gateways: gateways.collect::<Result<_, _>>()?,
+        routes: routes.collect::<Result<_, _>>()?,
         expect: expect.collect::<Result<_, _>>()?,
     };
     let sections = [
@@ -444,10 +458,7 @@ fn lists(
     for (dpid, keys) in own.iter().filter(|(_, keys)| keys.has_list() || for_all.has_list()) {
         let place = *places.entry(keys).or_insert(lists.len());
         if place == lists.len() {
-            lists.push(
-                keys.list(for_all, ranges)
-                    .map_err(|why| format!("switch {}: {why}", baton_config::Named(*dpid)))?,
-            );
+            lists.push(keys.list(for_all, ranges)?);
             bytes += lists[place].rules.iter().map(|rule| rule.packets.len() + 2).sum::<usize>();
         }
         if bytes > MAX_POLICY_BYTES {
@@ -460,15 +471,15 @@ fn lists(
     Ok(lists)
 }
 
-fn connections(written: Vec<ConnectionChange>) -> Result<Connections, String> {
+fn connections(written: Vec<Located<ConnectionChange>>) -> Result<Connections, String> {
     let mut all = BTreeMap::new();
     for connection in written {
-        let read = read_connection(&connection);
-        let (name, pair) = read.map_err(|error| format!("connections: {}", error.message()))?;
+        let wrong = |why: &str| connection.error(format!("connections: {why}"));
+        let (name, pair) = read_connection(&connection).map_err(|error| wrong(error.message()))?;
         let pair =
-            pair.ok_or("connections: each needs its hosts, like hosts: [10.0.0.1, 10.0.0.2]")?;
+            pair.ok_or_else(|| wrong("each needs its hosts, like hosts: [10.0.0.1, 10.0.0.2]"))?;
         if all.insert(name.clone(), (pair, connection.protect)).is_some() {
-            return Err(format!("connections: {name} is listed twice"));
+            return Err(wrong(&format!("{name} is listed twice")));
         }
     }
     Ok(all)

@@ -1,10 +1,12 @@
 //! Writes out a file's ranges of ports and addresses, and reserves the memory for them.
 
-use super::range_syntax::{address_range, split_ports};
+use super::range_syntax::{address_range, check_spaces, split_ports};
 use crate::cost;
 use baton_transport::memory::Reservation;
+use baton_yaml::Located;
 use ipnet::{IpSubnets, Ipv4Subnets, Ipv6Subnets};
 use network::port_range;
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use tonic::Status;
 
@@ -16,6 +18,8 @@ pub(super) struct Ranges<'a> {
     memory: &'a mut Reservation,
     /// The memory of the file as it is written.
     base: usize,
+    /// The sets that the file uses, each with the first line that does.
+    pub(super) used_sets: BTreeMap<String, Located<()>>,
     /// The refusal of more memory, which is no mistake in the file.
     pub(super) shortage: Option<Status>,
 }
@@ -28,30 +32,27 @@ const VLAN_BYTES: usize = 5;
 
 impl<'a> Ranges<'a> {
     pub(super) fn new(memory: &'a mut Reservation, base: usize) -> Self {
-        Self { items: 0, bytes: 0, memory, base, shortage: None }
+        Self { items: 0, bytes: 0, memory, base, used_sets: BTreeMap::new(), shortage: None }
     }
 
     /// Returns the settings of ports with one text for each port of a list like `port=1-3,5,tag=10`.
-    pub(super) fn ports(&mut self, ports: Vec<String>) -> Result<Vec<String>, String> {
-        let mut all = Vec::new();
-        for text in ports {
-            let (list, settings) = split_ports(&text);
-            let values = settings.iter().filter_map(|item| item.rsplit('=').next());
-            let vlans: usize = values.filter_map(port_range).map(Iterator::count).sum();
-            if list.len() < 2 && list.iter().all(|item| port_range(item).is_none()) {
-                self.take(0, vlans * VLAN_BYTES)?;
-                all.push(text);
-                continue;
-            }
-            let settings = settings.join(",");
-            for item in list {
-                let names = match port_range(item) {
-                    Some(range) => range.map(|port| port.to_string()).collect(),
-                    None => vec![item.to_owned()],
-                };
-                self.take(names.len(), names.len() * (settings.len() + vlans * VLAN_BYTES))?;
-                all.extend(names.iter().map(|name| format!("port={name},{settings}")));
-            }
+    pub(super) fn ports(&mut self, text: &str) -> Result<Vec<String>, String> {
+        check_spaces(text)?;
+        let (list, settings) = split_ports(text);
+        let values = settings.iter().filter_map(|item| item.rsplit('=').next());
+        let vlans: usize = values.filter_map(port_range).map(Iterator::count).sum();
+        if list.len() < 2 && list.iter().all(|item| port_range(item).is_none()) {
+            self.take(0, vlans * VLAN_BYTES)?;
+            return Ok(vec![text.to_owned()]);
+        }
+        let (mut all, settings) = (Vec::new(), settings.join(","));
+        for item in list {
+            let names = match port_range(item) {
+                Some(range) => range.map(|port| port.to_string()).collect(),
+                None => vec![item.to_owned()],
+            };
+            self.take(names.len(), names.len() * (settings.len() + vlans * VLAN_BYTES))?;
+            all.extend(names.iter().map(|name| format!("port={name},{settings}")));
         }
         Ok(all)
     }
@@ -87,6 +88,13 @@ impl<'a> Ranges<'a> {
             written += &part[word.len()..];
         }
         Ok(written)
+    }
+
+    /// Records that the part of the file at `place` uses these sets.
+    pub(super) fn note_sets<T>(&mut self, names: impl Iterator<Item = String>, place: &Located<T>) {
+        for name in names {
+            self.used_sets.entry(name).or_insert(place.with(()));
+        }
     }
 
     fn take(&mut self, items: usize, bytes: usize) -> Result<(), String> {
