@@ -79,8 +79,10 @@ async fn another_user_of_the_machine_controls_no_plain_port() {
         assert!(ended == Some(code) && text.contains("next: use sudo"), "{ended:?}: {text}");
     }
     assert_eq!(as_nobody(format!("{curl} http://{http}/metrics")).await.0, Some(0));
-    let peer = format!("{curl} --http2-prior-knowledge http://{}/", cluster.peer(1));
-    assert!(!as_nobody(peer).await.1.contains("returned error"), "the peer port has answered");
+    let join = "baton.peer.v1.Peer/Join";
+    let peer = format!("{curl} -i --http2-prior-knowledge http://{}/{join}", cluster.peer(1));
+    let text = as_nobody(peer).await.1;
+    assert!(text.contains("grpc-status: 14") && text.contains("admits%20only%20root"), "{text}");
     assert!(!home.path().join("theirs").exists());
     let nodes = expect(&cluster, "node list", DONE).await.json;
     assert_eq!(nodes["nodes"][0]["cordoned"], false);

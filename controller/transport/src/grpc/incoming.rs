@@ -1,7 +1,7 @@
 //! The stream of accepted connections that a gRPC server consumes.
 
 use super::accepted::Accepted;
-use crate::listener::{Connection, Eviction, Listener, Transport};
+use crate::listener::{Connection, Eviction, Listener, Refused, Transport};
 use baton_config::Port;
 use baton_pki::tls::ServerSettings;
 use consensus::Tasks;
@@ -13,6 +13,8 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_stream::{Stream, StreamExt};
+use tonic::Status;
+use tonic::body::Body;
 
 /// Returns the connections that `listener` accepts on `socket`, until the stream is dropped.
 ///
@@ -65,10 +67,22 @@ async fn handle(
         Transport::Secured(..) => None,
     };
     refusal.iter().for_each(|why| connection.refuse(why));
-    // A person is told why. Sending fails only if the server has stopped.
-    if refusal.is_none() || connection.port() == Port::Admin {
-        drop(server.send((transport, connection, eviction, refusal.is_some())).await);
+    match refusal {
+        Some(why) if connection.port() != Port::Admin => {
+            explain(Accepted::new(transport, connection, eviction, true), &why).await
+        }
+        // The admin port also explains in JSON. Sending fails only if the server has stopped.
+        _ => drop(server.send((transport, connection, eviction, refusal.is_some())).await),
     }
+}
+
+/// Answers every request of a refused node with the reason. That node tries again, so it gets in once its user has joined the group.
+async fn explain(connection: Accepted, why: &Refused) {
+    let status = Status::unavailable(format!("{why}; next: run all nodes as users of that group"));
+    let router = axum::Router::new().fallback(async move || status.into_http::<Body>());
+    let only = tokio_stream::once(Ok::<_, Infallible>(connection));
+    // The connection lives on until its client closes it, or its time as a pending one is over.
+    drop(super::server(1).add_routes(router.into()).serve_with_incoming(only).await);
 }
 
 fn reregister(
