@@ -101,6 +101,12 @@ def try_unnamed():
             wait_until(mode, lambda: {it["forwarding"] for it in net.cluster.switches().values()} == {mode})  # noqa: B023
             assert leaks("port=1,vlan_mode=trunk") == (True, True), mode
             assert leaks("port=LOCAL,tag=20") == (False, False), mode
+        # A tag with the VLAN 0 counts as none, unless it hides a second tag.
+        before = received(h3)
+        for tags in ("8100a00081000014", "8100a00088a80014", "8100a000"):
+            broadcast(h1, tags)
+        wait_until("the frames with a priority", lambda: received(h3) >= before + 100)
+        assert received(h3) < before + 150
         declare(net.cluster, {"switches": SWITCHES, "rules": [{"allow": {"udp": 70}}], "default": "deny"}, "--prune")
         for number in (4, 5):
             net.addLink(net.addHost(f"h{number}"), net["s4"] if "s4" in net else net.addSwitch("s4"))

@@ -40,6 +40,8 @@ AGE_ERROR_S = 0.05
 PIPELINE_METERS = ("meter=47729 ", "meter=47730 ")
 # The new level adds flows that take these frames before users' flows do.
 PROBES = re.compile("priority=6552[07],.*dl_type=0x88(cc|b5)")
+# The last release lacks the flows that drop a second tag behind one with the VLAN 0.
+SECOND_TAGS = re.compile(r"cookie=0xba02.*,dl_vlan=0,dl_type=0x(8100|88a8) actions=drop")
 STAGES_OF_RULES = re.compile("cookie=0xba02[1-5]")
 
 
@@ -195,7 +197,7 @@ def ages(switches: list[str]) -> dict[tuple[str, str], float]:
         (switch, counters.sub("", line)): float(age[1])
         for switch in switches
         for line in ofctl("dump-flows", switch).splitlines()
-        if "cookie=0xba03" not in line and (age := re.search(r"duration=([\d.]+)s", line)) and "_timeout=" not in line
+        if "cookie=0xba03" not in line and (age := re.search(r"duration=([\d.]+)s", line)) and "_timeout=" not in line and not SECOND_TAGS.search(line)
     }
 
 

@@ -25,7 +25,7 @@ pub(crate) const LLDP: u16 = 0x88cc;
 /// Ethertype for experiments: Baton's hand-over markers and broadcast probes.
 pub(crate) const EXPERIMENTAL: u16 = 0x88b5;
 pub(crate) const VLAN: u16 = 0x8100;
-const PROVIDER_VLAN: u16 = 0x88a8;
+pub(crate) const PROVIDER_VLAN: u16 = 0x88a8;
 /// Bits of a tag that name the VLAN.
 const VLAN_ID: u16 = 0x0fff;
 /// Bytes of an untagged header.

@@ -5,7 +5,7 @@ use super::{BONDED, Flows, Layout, Section, Stage, nicira, resubmit, short};
 use crate::declared::Setup;
 use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST};
 use crate::packet::ethernet::{EXPERIMENTAL, LLDP};
-use crate::packet::ethernet::{IPV4, IPV6};
+use crate::packet::ethernet::{IPV4, IPV6, PROVIDER_VLAN, VLAN};
 use crate::packet::ip::PIM;
 use crate::policy::cube::Cube;
 use crate::policy::rules::parse::in_vlan;
@@ -183,6 +183,18 @@ fn add_ingress(at: Layout, role: &Role, vlans: &Vlans, flows: &mut Flows) {
     if role.senders.is_some() {
         flows.add(at.flow(Stage::Port, SCREENED, &role.frames(), [at.ask_controller()]));
     }
+    // A tag with the VLAN 0 becomes that of the port's VLAN. The port that removes it again would uncover a second tag.
+    if role.settings(vlans).is_some_and(|it| it.native().is_some() && !it.takes_all_tags()) {
+        let frames = role.frames().with(key::VLAN_VID, key::VLAN_PRESENT);
+        for inner in [VLAN, PROVIDER_VLAN] {
+            flows.add(at.flow(
+                Stage::Port,
+                RESERVED,
+                &frames.clone().with(key::ETH_TYPE, inner),
+                [],
+            ));
+        }
+    }
     for (priority, frames, vlan) in role.admitted(vlans) {
         flows.add(at.flow(
             Stage::Port,
@@ -256,6 +268,6 @@ fn add_leaving(at: Layout, flows: &mut Flows) {
     flows.add(at.flow(Stage::Tag, 3, &routed, [Action::PopVlan]));
     flows.add(at.flow(Stage::Tag, 2, &Cube::any().in_vlan(0), []));
     flows.add(at.flow(Stage::Tag, 1, &tagged, [registers::tag_from_vlan()]));
-    let push = [Action::PushVlan(crate::packet::ethernet::VLAN), registers::tag_from_vlan()];
+    let push = [Action::PushVlan(VLAN), registers::tag_from_vlan()];
     flows.add(at.flow(Stage::Tag, 0, &Cube::any(), push));
 }
