@@ -382,7 +382,7 @@ impl Registry {
         }
         link.connections += 1;
         let ((inputs, receiver), connection) = (unbounded_channel(), link.connections);
-        let awaited = Arc::<Awaited>::default();
+        let awaited = Arc::new(link.awaited.for_next_connection());
         *awaited.rehearsed.lock() = Some(Vec::new());
         let inbox = Inbox::new(receiver, Arc::clone(&awaited));
         let new =
@@ -408,6 +408,7 @@ impl Registry {
     pub fn detach(&self, place: usize, connection: u64, why: String) {
         let mut link = self.apps.slots[place].link.lock();
         if link.current == connection && link.inputs.take().is_some() {
+            link.awaited.suspect_open_work();
             if let Some((dpid, number)) = link.awaited.alone() {
                 let error = Some(format!(
                     "an event has ended the application twice, and is dropped: {why}"
@@ -423,6 +424,15 @@ impl Registry {
             drop(link);
             self.nudge_all();
         }
+    }
+
+    /// Answers a search for the state of a switch that has not connected since this node's restart.
+    pub fn answer_search(&self, dpid: Dpid, mut send: impl FnMut(AppNote)) {
+        self.apps.left.look(dpid, |left| match left.version() {
+            _ if !left.is_parked() => {}
+            Some(_) => left.copy(None).into_iter().map(AppNote::Copy).for_each(send),
+            None => send(AppNote::Nothing),
+        });
     }
 
     /// Asks every session for the applications' state.
@@ -468,7 +478,7 @@ impl Attachment {
     pub fn answer(&self, replies: impl IntoIterator<Item = (Dpid, Reply)>, busy: Duration) {
         let (slot, mut by_switch) =
             (&self.registry.apps.slots[self.place], BTreeMap::<_, Vec<_>>::new());
-        for (dpid, reply) in replies {
+        for (dpid, reply) in replies.into_iter().chain(self.awaited.take_failed_work()) {
             by_switch.entry(dpid).or_default().push(reply);
         }
         let numbers =

@@ -21,6 +21,13 @@ impl<T: Default> Left<T> {
         self.0.lock().iter().for_each(|(dpid, value)| visit(*dpid, value));
     }
 
+    /// Calls `look` with the value of a switch, if it has one. No session takes or leaves one meanwhile.
+    pub(crate) fn look(&self, dpid: Dpid, look: impl FnOnce(&T)) {
+        if let Some(value) = self.0.lock().get(&dpid) {
+            look(value);
+        }
+    }
+
     pub fn take(&self, dpid: Dpid) -> T {
         self.0.lock().remove(&dpid).unwrap_or_default()
     }

@@ -1,5 +1,6 @@
 //! Fixed scenarios that judge timing. On real processes, each would need the machine alone.
 
+mod apps;
 mod outages;
 mod sources;
 
@@ -100,6 +101,10 @@ pub(crate) enum Script {
     DeafSource,
     /// The leadership leaves a node whose links have become slow, and then stays
     SlowLeader,
+    /// An application's newest state outlasts an orderly stop of all nodes
+    StoppedCluster,
+    /// Work and events of the cluster that end instances fail alone, and a failed `gained` is repeated
+    FragileApplication,
 }
 
 type Verdict<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
@@ -163,6 +168,12 @@ impl Script {
             Self::LateVerdict => late_verdict(&*start(1, "").await?).await,
             Self::DeafSource => deaf_source(&*start(1, "").await?).await,
             Self::SlowLeader => outages::slow_leader(&*start(1, "").await?).await,
+            Self::StoppedCluster => {
+                apps::stopped_cluster(&*start(1, "apps.chain = ['tickets']").await?).await
+            }
+            Self::FragileApplication => {
+                apps::fragile_application(&*start(1, "apps.chain = ['fragile']").await?).await
+            }
             Self::BusyLog => busy_log(&*start(1, "").await?).await,
             Self::EarlyReset => early_reset(&*start(1, "").await?).await,
             Self::LostSyn => lost_syn(&*start(1, "").await?).await,

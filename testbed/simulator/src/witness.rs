@@ -3,7 +3,7 @@
 use crate::engine::{self, MachineId};
 use crate::journal::violate;
 use crate::plan::SWITCHES;
-use crate::programs::{Seeker, Tickets};
+use crate::programs::{self, Fragile, Seeker, Tickets};
 use crate::verdicts::Verdicts;
 use baton_config::Config;
 use baton_metrics::Metrics;
@@ -99,7 +99,10 @@ impl Api for Witness {
         stop: oneshot::Receiver<()>,
     ) -> Serving {
         if node.registry.apps.names().any(|name| name == Tickets::NAME) {
-            tokio::spawn(Tickets::run(Arc::clone(&node.registry)));
+            tokio::spawn(programs::run(Tickets::NAME, Tickets, Arc::clone(&node.registry)));
+        }
+        if node.registry.apps.names().any(|name| name == Fragile::NAME) {
+            tokio::spawn(programs::run(Fragile::NAME, Fragile, Arc::clone(&node.registry)));
         }
         self.server.serve_admin(port, node, stop)
     }

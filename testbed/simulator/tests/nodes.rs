@@ -210,6 +210,10 @@ scripts! {
     #[ignore = "test-all: slow"]
     dismissed_nodes_keep_their_copies_until_they_have_successors: "dismissed-holders",
     a_take_over_waits_for_the_copies_of_every_node_that_is_up: "unlisted-holder",
+    #[ignore = "test-all: slow"]
+    the_newest_state_outlasts_an_orderly_stop_of_all_nodes: "stopped-cluster",
+    #[ignore = "test-all: slow"]
+    what_ends_instances_fails_alone_and_a_failed_gained_is_repeated: "fragile-application",
 }
 
 mod long {

@@ -2,6 +2,8 @@
 //!
 //! Its events come one at a time, and each is written to the log before it takes effect. So is its agenda. What changes there
 //! without an effect, such as the time of a timer whose handler did nothing, is written within a second.
+//!
+//! An event that was open when a term ended is asked alone next time, as at a switch. If it ends the instance then, it has failed.
 
 use crate::cluster::peers::Peers;
 use baton_app::protocol::{Event, Input, Reply};
@@ -14,14 +16,14 @@ use migration::{MigrationId, NodeId, Token};
 use seat::apps::agenda::{Agenda, Outgoing};
 use seat::apps::chain::Presence;
 use seat::apps::effects::Effects;
-use seat::apps::{AppNote, digest};
+use seat::apps::{AppNote, digest, identity};
 use seat::{Body, HandOver};
 use state::{AppWrite, EventWrite, Op, Refusal};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::{Receiver, channel};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
 /// One application of this node.
@@ -46,6 +48,8 @@ struct Term<'a> {
     unsaved: Vec<Change>,
     saved_at_ms: u64,
     number: u64,
+    /// The identity of the event that was open when a term ended.
+    suspect: &'a mut Option<u64>,
 }
 
 /// The term is over.
@@ -55,6 +59,8 @@ struct Ended;
 type Outcome = Result<Option<(u16, String)>, String>;
 
 const ROUND: Duration = Duration::from_millis(100);
+/// Time after which a failed [`Event::Gained`] is repeated.
+const REGAIN_AFTER: Duration = Duration::from_secs(1);
 const SAVE_EVERY_MS: u64 = 1_000;
 /// Calls that wait; further ones wait at their connections.
 const MAX_CALLS: usize = 64;
@@ -79,6 +85,7 @@ pub(crate) fn start(log: &Log, registry: &Arc<Registry>, peers: &Arc<Peers>) {
 
 impl Host {
     async fn run(self) {
+        let mut suspect = None;
         loop {
             sleep(ROUND).await;
             let (link, me) = (self.slot().link.lock().clone(), Some(self.log.id));
@@ -86,7 +93,7 @@ impl Host {
             let to = match (self.version_of(&link), holder == me) {
                 _ if !self.log.lease.is_valid() => continue,
                 (Some(version), true) => {
-                    self.serve(link, version).await;
+                    self.serve(link, version, &mut suspect).await;
                     continue;
                 }
                 (Some(_), false) if may_claim => me,
@@ -132,7 +139,7 @@ impl Host {
         can_run.then_some(manifest.version)
     }
 
-    async fn serve(&self, link: Link, version: u32) {
+    async fn serve(&self, link: Link, version: u32, suspect: &mut Option<u64>) {
         if self.log.consensus.read_linearizable().await.is_err() {
             return;
         }
@@ -158,6 +165,7 @@ impl Host {
             unsaved: Vec::new(),
             saved_at_ms: 0,
             number,
+            suspect,
         };
         let Err(Ended) = term.run(calls).await;
         *self.slot().central.lock() = None;
@@ -167,8 +175,12 @@ impl Host {
 
 impl Term<'_> {
     async fn run(&mut self, mut calls: Receiver<Call>) -> Result<std::convert::Infallible, Ended> {
-        drop(self.handle(Event::Gained).await?);
+        let mut gains_at = Some(Instant::now());
         loop {
+            if gains_at.is_some_and(|at| Instant::now() >= at) {
+                let outcome = self.handle(Event::Gained).await?;
+                gains_at = outcome.is_err().then(|| Instant::now() + REGAIN_AFTER);
+            }
             let (shared, now_ms) = (self.check().await?, unix_ms());
             self.agenda.outgoing(now_ms).into_iter().for_each(|outgoing| self.send(outgoing));
             let due = self.agenda.next_event(now_ms, shared);
@@ -319,17 +331,15 @@ impl Term<'_> {
             let reply = self.ask(event.clone()).await?;
             self.is_loaded = reply.changes.is_empty();
             if let Some(outcome) = self.carry_out(reply, event == Event::Gained).await? {
-                if let Err(why) = &outcome
-                    && self.host.slot().fail(why).is_power_of_two()
-                {
-                    tracing::warn!(
-                        app = self.host.slot().name,
-                        why,
-                        "an event of the cluster has had no effect"
-                    );
-                }
-                return Ok(outcome);
+                return Ok(outcome.inspect_err(|why| self.report(why)));
             }
+        }
+    }
+
+    fn report(&self, why: &str) {
+        let slot = self.host.slot();
+        if slot.fail(why).is_power_of_two() {
+            tracing::warn!(app = slot.name, why, "an event of the cluster has had no effect");
         }
     }
 
@@ -342,19 +352,39 @@ impl Term<'_> {
             state: self.state.clone(),
             ports: Vec::new(),
         });
+        let id = identity(&event);
+        let alone = (*self.suspect == Some(id)).then_some(Input::Alone);
         let event = Input::Event { dpid: CLUSTER, number: self.number, unix_ms: unix_ms(), event };
-        self.link.send(load.into_iter().chain([event]).collect());
+        self.link.send(alone.into_iter().chain(load).chain([event]).collect());
         loop {
             let reply = timeout(ROUND, self.mail.recv())
                 .await
                 .ok()
                 .flatten()
                 .and_then(|mail| self.read(mail));
-            self.check().await?;
+            if self.check().await.is_err() {
+                *self.suspect = Some(id);
+                self.finish_if_failed(reply).await?;
+                return Err(Ended);
+            }
             if let Some(reply) = reply {
+                self.suspect.take_if(|suspect| *suspect == id && reply.error.is_none());
                 return Ok(reply);
             }
         }
+    }
+
+    /// Writes that the last event of a term is over, if it has failed. The next term would otherwise repeat it.
+    async fn finish_if_failed(&mut self, mut reply: Option<Reply>) -> Result<(), Ended> {
+        while reply.is_none()
+            && let Ok(mail) = self.mail.try_recv()
+        {
+            reply = self.read(mail);
+        }
+        let Some(why) = reply.and_then(|reply| reply.error) else { return Ok(()) };
+        self.report(&why);
+        self.unsaved.extend(self.agenda.take_changes());
+        self.write(Vec::new(), None, Vec::new()).await.map(drop)
     }
 
     /// Lets a reply take effect; returns nothing if its write has lost.

@@ -1,6 +1,7 @@
-//! Keeps the applications' state across an orderly restart of a cluster's only node, which has no standby to hold it.
+//! Keeps the applications' state across an orderly restart of a node. It cannot know whether all other holders stop too.
 //!
-//! The file is read once. After a later crash it would be out of date, and so it would in a cluster that has grown.
+//! They may also go on and change the state, so a node that gets the switch first asks all nodes for a newer one. The file is read
+//! once, because after a later crash it would be out of date.
 
 use baton_metrics::clock::unix_ms;
 use baton_registry::Registry;
@@ -10,22 +11,24 @@ use seat::apps::replica::{Piece, Replica};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The id of the cluster, and the state of each switch.
+/// The id of the cluster, and the state of each switch, which may be empty.
 type Parked = (u64, BTreeMap<Dpid, Vec<Piece>>);
 
 const FILE: &str = "app-state";
+const DAMAGED: &str = "app-state.damaged";
 
 /// Writes the state. The log must have stopped, so that no further event takes effect.
 pub(crate) async fn save(dir: &Path, consensus: &Consensus, registry: &Registry) {
-    if !registry.apps.is_on() || consensus.status().members.len() > 1 {
+    if !registry.apps.is_on() {
         return;
     }
-    let mut copies = BTreeMap::new();
+    // A node without the state of a switch must look for it too.
+    let mut copies = consensus
+        .read(|state| BTreeMap::from_iter(state.switches().keys().map(|dpid| (*dpid, Vec::new()))));
     for asked in registry.ask_for_app_states() {
         copies.extend(asked.await.map(|held| (held.dpid, held.replica.copy(None))));
     }
     registry.apps.left.for_each(|dpid, replica| drop(copies.insert(dpid, replica.copy(None))));
-    copies.retain(|_, copy| !copy.is_empty());
     if let Err(error) = consensus::write_record(dir, FILE, &(consensus.cluster(), copies)) {
         tracing::error!(%error, "the applications' state is not kept");
     }
@@ -33,21 +36,27 @@ pub(crate) async fn save(dir: &Path, consensus: &Consensus, registry: &Registry)
 
 /// Leaves that state to the next sessions.
 pub(crate) fn load(dir: &Path, consensus: &Consensus, registry: &Registry) {
-    let parked = consensus::take_record::<Parked>(dir, FILE).unwrap_or_else(|error| {
+    let own = take(dir).filter(|(cluster, _)| *cluster == consensus.cluster());
+    for (dpid, copy) in own.into_iter().flat_map(|(_, copies)| copies) {
+        registry.apps.left.keep(dpid, Replica::unpark(copy, 1_000 * unix_ms()));
+    }
+}
+
+/// Reads the file and removes it, or sets it aside if that fails.
+fn take(dir: &Path) -> Option<Parked> {
+    consensus::take_record(dir, FILE).unwrap_or_else(|error| {
         // The whole error advises on a node that does not start.
         let error = match error {
             consensus::StoreError::Damaged(damage) => damage.to_string(),
             other => other.to_string(),
         };
-        tracing::error!(error, "the applications' state is lost");
+        let file = match std::fs::rename(dir.join(FILE), dir.join(DAMAGED)) {
+            Ok(()) => format!("is kept as {DAMAGED}"),
+            Err(error) => format!("could not be set aside: {error}"),
+        };
+        tracing::error!(error, "this node has lost the applications' state; the file {file}");
         None
-    });
-    let own = parked.filter(|(cluster, _)| *cluster == consensus.cluster());
-    for (dpid, copy) in own.into_iter().flat_map(|(_, copies)| copies) {
-        if let Some(replica) = Replica::resume(copy, 1_000 * unix_ms()) {
-            registry.apps.left.keep(dpid, replica);
-        }
-    }
+    })
 }
 
 #[cfg(test)]
@@ -58,9 +67,18 @@ mod tests {
     fn the_file_of_form_12_is_read_once() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join(FILE), include_bytes!("app-state-12")).unwrap();
-        let take = || consensus::take_record::<Parked>(dir.path(), FILE).unwrap();
+        let take = || take(dir.path());
         let replica = Replica::resume(take().unwrap().1.remove(&Dpid(1)).unwrap(), 0).unwrap();
         assert_eq!(replica.state("numbering").unwrap().iter().len(), 1);
-        assert!(take().is_none());
+        assert!(take().is_none() && !dir.path().join(DAMAGED).exists());
+    }
+
+    #[test]
+    fn a_damaged_file_is_set_aside() {
+        let (dir, mut bytes) = (tempfile::tempdir().unwrap(), *include_bytes!("app-state-12"));
+        bytes[bytes.len() - 1] ^= 1;
+        std::fs::write(dir.path().join(FILE), bytes).unwrap();
+        assert!(take(dir.path()).is_none() && !dir.path().join(FILE).exists());
+        assert_eq!(std::fs::read(dir.path().join(DAMAGED)).unwrap(), bytes);
     }
 }

@@ -34,6 +34,7 @@ use migration::NodeId;
 use network::HostRecord;
 use openflow::Dpid;
 use parking_lot::Mutex;
+use seat::apps::AppNote;
 use seat::{Body, HandOver};
 use state::Ownership;
 use std::collections::{BTreeMap, BTreeSet};
@@ -294,9 +295,25 @@ impl Peers {
         }
         if let Err(Command::HandOver(message)) =
             self.registry.post(message.dpid, Command::HandOver(message))
-            && let Some(answer) = message.answer_without_session(self.me)
         {
-            self.send(message.from, answer);
+            self.answer_without_session(message);
+        }
+    }
+
+    fn answer_without_session(&self, message: HandOver) {
+        let HandOver { dpid, migration, from: to, .. } = message;
+        if let Some(answer) = message.answer_without_session(self.me) {
+            self.send(to, answer);
+        } else if let (Body::App(AppNote::Search), Some(peers)) =
+            (message.body, self.itself.upgrade())
+        {
+            // A state may be large.
+            platform::spawn_blocking(move || {
+                peers.registry.answer_search(dpid, |note| {
+                    let body = Body::App(note);
+                    peers.send(to, HandOver { dpid, migration, from: peers.me, body });
+                });
+            });
         }
     }
 }

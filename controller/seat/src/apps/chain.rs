@@ -48,6 +48,8 @@ struct Member {
     is_loaded: bool,
     /// Whether its answer to [`Event::Gained`] has taken effect.
     has_gained: bool,
+    /// Whether that answer was a failure.
+    has_failed_gain: bool,
     /// Whether packets are dropped instead of skipping it.
     guards: bool,
     /// The identities of the events that were open when its last instance ended. One of them may have ended it.
@@ -105,6 +107,7 @@ impl Chain {
             presence: Presence::Away,
             is_loaded: false,
             has_gained: false,
+            has_failed_gain: false,
             guards: false,
             suspects: Vec::new(),
             patience: 0,
@@ -194,15 +197,27 @@ impl Chain {
             let is_due = matches!(member.presence, Presence::Up { .. })
                 && !member.has_gained
                 && !member.is_loaded;
-            if is_due
-                && !self
-                    .jobs
-                    .iter()
-                    .any(|job| job.event == Event::Gained && job.places.start == app)
-            {
+            if is_due && !self.is_gaining(app) {
                 self.jobs.push_front(Job::new(Event::Gained, app..app + 1));
             }
         }
+    }
+
+    /// Takes in that the [`Event::Gained`] which was taken out has had no effect.
+    pub(crate) fn fail_gain(&mut self, app: usize) {
+        self.apps[app].has_failed_gain = true;
+    }
+
+    /// Adds that event again, if it has failed for an application.
+    pub(crate) fn repeat_gain(&mut self, app: usize) {
+        let member = &self.apps[app];
+        if member.has_gained && member.has_failed_gain && !self.is_gaining(app) {
+            self.push(Event::Gained, Some(app));
+        }
+    }
+
+    fn is_gaining(&self, app: usize) -> bool {
+        self.jobs.iter().any(|job| job.event == Event::Gained && job.places.start == app)
     }
 
     /// Asks each event as far along the chain as the order allows.
@@ -278,7 +293,8 @@ impl Chain {
     pub(crate) fn pop(&mut self) -> Option<Job> {
         let job = self.jobs.pop_front()?;
         if job.event == Event::Gained {
-            self.apps[job.places.start].has_gained = true;
+            let member = &mut self.apps[job.places.start];
+            (member.has_gained, member.has_failed_gain) = (true, false);
         }
         Some(job)
     }

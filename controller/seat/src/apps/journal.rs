@@ -56,7 +56,7 @@ const MAX_CHECKPOINTS: usize = 1_024;
 const KEPT_FOR: Duration = Duration::from_secs(30);
 
 /// Returns what tells an event from others at every node.
-pub(crate) fn identity(event: &Event) -> u64 {
+pub fn identity(event: &Event) -> u64 {
     match event {
         Event::Packet(it) => digest(&(0, it.in_port.0, &it.data[..])),
         Event::Port(it) => digest(&(1, it.number.0, it.is_up)),

@@ -17,6 +17,8 @@ pub mod replica;
 mod table;
 mod undo;
 
+pub use journal::identity;
+
 use replica::{Piece, Version};
 use serde::{Deserialize, Serialize};
 
@@ -33,7 +35,7 @@ pub enum AppNote {
     Nothing,
     /// Source to target: my last answer has led to this version.
     Final(Version),
-    /// An owner that was no standby, to all nodes: send the state that you have, however old. The answer is a copy, or
+    /// An owner that was no standby, or has restarted, to all nodes: send the state that you have, however old. The answer is a copy, or
     /// [`Self::Nothing`].
     Search,
     /// To the owner of a switch: an application wants something of it.

@@ -41,6 +41,8 @@ pub struct Replica {
     version: Option<Version>,
     /// Whether no newer version is known to exist.
     is_current: bool,
+    /// Its version after [`Self::unpark`], or the newest that a search has found since.
+    parked: Option<Option<Version>>,
     /// Whether its session has ended in a replay, which was to make the last owner's last changes again.
     pub(crate) lacks_replay: bool,
     unsent: BTreeMap<String, (u32, Vec<Change>)>,
@@ -130,6 +132,17 @@ impl Replica {
         replica.take_offered();
         replica.confirmed = None;
         replica.is_current.then_some(replica)
+    }
+
+    /// Returns the state that a node had when it stopped. The `copy` is empty if it had none.
+    pub fn unpark(copy: Vec<Piece>, unix_us: u64) -> Self {
+        let replica = Self::resume(copy, unix_us).unwrap_or_default();
+        Self { is_current: false, parked: Some(replica.version), ..replica }
+    }
+
+    /// Returns whether it has not followed an owner since then. Any other node may have stopped with a newer state.
+    pub fn is_parked(&self) -> bool {
+        self.parked == Some(self.version) && !self.is_current
     }
 
     /// Has further versions count from the time, above those that an earlier process may have made under the same token.
@@ -309,6 +322,17 @@ impl Replica {
             self.offered = Some(copy);
             self.catch_up();
         }
+    }
+
+    /// Takes in a piece of an answer to a search, and keeps the newer version; returns whether that answer is whole.
+    pub(crate) fn take_found(&mut self, answer: &mut Assembly, piece: Piece) -> bool {
+        let Some(copy) = answer.add(piece) else { return false };
+        let is_parked = self.is_parked();
+        self.offered = Some(copy);
+        self.catch_up();
+        self.take_offered();
+        (self.is_current, self.parked) = (false, is_parked.then_some(self.version));
+        true
     }
 
     /// Takes a copy that no entry has followed, for want of a better one.

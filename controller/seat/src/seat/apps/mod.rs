@@ -220,6 +220,7 @@ impl Apps {
             self.ticked_at = cx.out.now();
             self.propose_marks(cx);
             for app in 0..self.names.len() {
+                self.chain.repeat_gain(app);
                 if matches!(self.chain.presence(app), Presence::Up { manifest, .. } if manifest.wants_ticks)
                 {
                     self.chain.push(Event::Tick, Some(app));

@@ -69,6 +69,7 @@ impl Apps {
                 Err(why) => {
                     cx.out.report(SeatEvent::AppFailed(app, &why));
                     if job.event == Event::Gained {
+                        self.chain.fail_gain(app);
                         self.restore_guard(cx, app);
                     }
                     // Later replies rest on changes that have not been made.

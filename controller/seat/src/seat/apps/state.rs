@@ -2,7 +2,7 @@
 
 use super::Apps;
 use crate::apps::chain::Presence;
-use crate::apps::replica::{Piece, Replica, Version};
+use crate::apps::replica::{Assembly, Piece, Replica, Version};
 use crate::apps::{AppNote, digest};
 use crate::seat::cx::Cx;
 use crate::seat::rest::TICK_EVERY;
@@ -12,7 +12,7 @@ use baton_app::protocol::Input;
 use migration::delivery::{Delivery, Gap};
 use migration::gate::Mode;
 use migration::{MigrationId, NodeId, Token};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// What a seat knows of the state at other nodes.
@@ -34,14 +34,17 @@ pub(super) struct Peers {
     pub(super) pinning: Option<u64>,
 }
 
-/// An owner's search for the state. A switch that has lost all connections may first return to a node that was no standby.
-#[derive(Clone, Debug)]
+/// An owner's search for the state. After the loss of all its connections, or a restart of all nodes, a switch may first
+/// return to a node that has none, or an old one.
+#[derive(Clone, Debug, Default)]
 struct Search {
-    /// The nodes that may have it.
+    /// The nodes that may have it, and have not answered.
     nodes: Vec<NodeId>,
     /// The holders among them that were declared dead.
     absent: Vec<NodeId>,
-    /// Whether the only one of them has begun to send it.
+    /// The answers that are not whole yet, each with the age of the search at its last piece.
+    answers: BTreeMap<NodeId, (Assembly, u32)>,
+    /// Whether any node has begun to send it.
     is_found: bool,
     /// Ticks since it began.
     age: u32,
@@ -65,14 +68,34 @@ impl Peers {
 }
 
 impl Search {
-    /// Asks the nodes that have not answered. One without a session does not hear the question.
+    /// Asks the nodes that have not answered. One without a session may stay silent.
     fn ask(&self, cx: &mut Cx<'_, impl Io>) {
-        if !self.is_found {
-            let is_due = |node: &&NodeId| {
-                !self.absent.contains(node) || self.age.is_multiple_of(ASK_ABSENT_EVERY)
-            };
-            self.nodes.iter().filter(is_due).for_each(|node| send_note(cx, *node, AppNote::Search));
+        let is_due = |node: &&NodeId| {
+            !self.absent.contains(node) || self.age.is_multiple_of(ASK_ABSENT_EVERY)
+        };
+        self.nodes.iter().filter(is_due).for_each(|node| send_note(cx, *node, AppNote::Search));
+    }
+
+    /// Takes in a piece of a node's state. The first answer ends the wait for others, except for parked states.
+    fn take_piece(&mut self, from: NodeId, piece: Piece, replica: &mut Replica) {
+        if self.nodes.contains(&from) {
+            let may_be_newer = |node: &NodeId| *node != from && !self.absent.contains(node);
+            self.nodes.retain(|node| replica.is_parked() && may_be_newer(node));
+            self.answers.insert(from, Default::default());
+            self.is_found = true;
         }
+        if let Some((answer, heard_at)) = self.answers.get_mut(&from) {
+            *heard_at = self.age;
+            if replica.take_found(answer, piece) {
+                self.answers.remove(&from);
+            }
+        }
+    }
+
+    fn goes_on(&self) -> bool {
+        let limit = |node| if self.absent.contains(node) { MAX_ABSENCE } else { MAX_WAIT };
+        self.nodes.iter().any(|node| self.ticks < limit(node))
+            || self.answers.values().any(|(_, heard_at)| self.age - heard_at < MAX_WAIT.into())
     }
 }
 
@@ -208,9 +231,10 @@ impl Apps {
         self.peers.gathered_at.is_some_and(is_recent) && self.replica.is_after(cx.view.log.token)
     }
 
-    /// Returns whether an owner without a state still waits for one. The first call asks all nodes.
+    /// Returns whether an owner without a state, or with a parked one, still waits for answers. The first call asks all nodes.
     fn searches(&mut self, cx: &mut Cx<'_, impl Io>) -> bool {
-        if self.replica.version().is_some() || self.peers.owner_has_none {
+        let is_parked = self.replica.is_parked();
+        if (self.replica.version().is_some() && !is_parked) || self.peers.owner_has_none {
             return false;
         }
         let search = self.peers.search.get_or_insert_with(|| {
@@ -219,27 +243,28 @@ impl Apps {
                     state.app_record(cx.view.dpid, name).is_some_and(|it| it.marks.has_state)
                 })
             };
-            let absent = if self.names.iter().any(has_state) {
+            let absent = if self.replica.version().is_none() && self.names.iter().any(has_state) {
                 cx.view.absent_holders(cx.out)
             } else {
                 Vec::new()
             };
             mark!(owner_awaits_holders_that_are_cut_off, !absent.is_empty());
             let nodes = cx.out.read(|state| {
-                let may_exist = state.chooses_standbys() && cx.view.log.token != Token(1);
-                let up = state.nodes().iter().filter(|(_, node)| may_exist && node.is_up());
-                up.map(|(id, _)| *id)
+                let may_exist =
+                    (state.chooses_standbys() || is_parked) && cx.view.log.token != Token(1);
+                // After a restart of all nodes, some have yet to register.
+                let all = state.nodes().iter();
+                all.filter(|(_, node)| may_exist && (node.is_up() || is_parked))
+                    .map(|(id, _)| *id)
                     .filter(|node| *node != cx.out.me())
                     .chain(absent.clone())
                     .collect()
             });
-            let search = Search { nodes, absent, is_found: false, age: 0, ticks: 0 };
+            let search = Search { nodes, absent, ..Search::default() };
             search.ask(cx);
             search
         });
-        search.nodes.iter().any(|node| {
-            search.ticks < if search.absent.contains(node) { MAX_ABSENCE } else { MAX_WAIT }
-        })
+        search.goes_on()
     }
 
     /// Has the node keep the state. The new owner may have begun without it.
@@ -261,7 +286,7 @@ impl Apps {
             || !cx.view.log.is_served
             || cx.view.log.standbys.is_empty();
         // A state that an application cannot read stays, so that the log does not choose this node again.
-        if !is_needed && self.obstacle().is_none() {
+        if !is_needed && (self.obstacle().is_none() || self.replica.is_parked()) {
             self.replica = Replica::default();
         }
     }
@@ -455,18 +480,7 @@ impl Apps {
                 search.nodes.retain(|node| *node != from)
             }
             AppNote::Copy(piece) if let Some(search) = &mut self.peers.search => {
-                if search.nodes.contains(&from) {
-                    *search = Search {
-                        nodes: vec![from],
-                        absent: Vec::new(),
-                        is_found: true,
-                        age: 0,
-                        ticks: 0,
-                    };
-                    self.replica.take_copy(piece);
-                    self.replica.take_offered();
-                    self.replica.doubt();
-                }
+                search.take_piece(from, piece, &mut self.replica)
             }
             AppNote::Want(has) if self.replica.is_current() || has_handed_over => {
                 self.send_copy(cx, from, has)
