@@ -7,7 +7,7 @@ use network::declared::{RULES_PRIORITY, cookie};
 use network::pipeline::Stage;
 use network::rules::{Rule, RuleList, Verdict};
 use network::{Mode, PolicyChange};
-use openflow::{Dpid, FlowMod, Version, ofctl};
+use openflow::{Dpid, FlowMod, Version, key, ofctl};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -58,8 +58,15 @@ pub fn dump(switch: &Switch) -> BTreeSet<String> {
 
 /// Returns whether these flows may send a host's packet on: the pipeline forwards, or a user's flow is there.
 pub fn forwards(flows: &[Flow]) -> bool {
-    let is_entry = |flow: &Flow| Stage::of(flow.cookie) == Some(Stage::Entry) && !is_guard(flow);
+    let is_entry = |flow: &Flow| {
+        Stage::of(flow.cookie) == Some(Stage::Entry) && !is_guard(flow) && !takes_probes(flow)
+    };
     flows.iter().any(|flow| is_entry(flow) || cookie::is_declared(flow.cookie))
+}
+
+/// Returns whether a flow matches only the Ethertype of LLDP, or that of Baton's other probes.
+pub fn takes_probes(flow: &Flow) -> bool {
+    matches!(flow.fields.get(key::ETH_TYPE), Some(0x88cc | 0x88b5))
 }
 
 /// Returns the change of the policy that gives switches a list of rules, in switched mode.

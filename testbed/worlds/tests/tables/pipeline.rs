@@ -3,7 +3,7 @@
 use super::*;
 use network::AppEvent;
 use openflow::{ErrorCode, TableId, key};
-use worlds::sim::pipeline::{dump, forwards};
+use worlds::sim::pipeline::{dump, forwards, takes_probes};
 
 #[test]
 fn a_new_switch_gets_every_stage_and_forwards_only_behind_its_rules() {
@@ -220,7 +220,8 @@ fn without_an_old_list_a_refused_rule_lets_no_packet_pass() {
     assert!(writes.iter().any(|write| write.is_refused));
     for Write { flows, message, .. } in writes {
         assert_eq!(of_stage(&flows, Stage::Select).count(), 0, "no list is whole");
-        let checks = of_stage(&flows, Stage::Entry).any(|flow| flow.priority > 0);
+        let checks =
+            of_stage(&flows, Stage::Entry).any(|flow| flow.priority > 0 && !takes_probes(flow));
         assert!(checks || !forwards(&flows), "{message:?}");
     }
 }
@@ -232,7 +233,8 @@ fn removed_rules_leave_only_the_forwarding() {
     cluster.run_for(SECOND);
     assert_eq!(dump(&cluster.switch), installation(RuleList::default()).objects);
     for Write { flows, message, .. } in cluster.take_writes() {
-        let checks = of_stage(&flows, Stage::Entry).any(|flow| flow.priority > 0);
+        let checks =
+            of_stage(&flows, Stage::Entry).any(|flow| flow.priority > 0 && !takes_probes(flow));
         assert!(forwards(&flows) && !checks, "the entry of the rules goes first: {message:?}");
     }
 }
