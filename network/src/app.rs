@@ -259,7 +259,8 @@ pub trait App: Send {
         Vec::new()
     }
 
-    /// Returns a number that changes with that knowledge, unless only its times do; `None` if the application keeps none.
+    /// Returns a number that changes with that knowledge, unless only its times do.
+    /// It is there once a second, after the tick in which hosts may have been told something that a later owner must withdraw.
     fn knowledge_digest(&self) -> Option<u64> {
         None
     }

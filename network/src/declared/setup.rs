@@ -5,9 +5,8 @@ use crate::entries::Entries;
 use crate::{Mode, Policy};
 use openflow::nicira::{RegLoad, Subfield};
 use openflow::{Action, Dpid, FlowMod, Instruction, NiciraAction, PortNo, TableId};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
 use tables::layout::registers::STATE;
 
 /// The policy, what the switch can do, and what users' flows have taken there.
@@ -48,7 +47,8 @@ pub struct UserFlows {
     pub(crate) misses: BTreeSet<TableId>,
     /// The cookies of flows that forward a packet and also send it to the controller.
     pub(crate) mirrors: BTreeSet<u64>,
-
+    /// The ports whose frames a flow drops, whatever they are.
+    pub(crate) dropped: BTreeSet<PortNo>,
     /// Whether they include rules as release 0.2 declared them.
     pub(crate) has_rules: bool,
     /// Whether one of them says `continue`, or an application may.
@@ -97,7 +97,7 @@ impl Setup {
 impl UserFlows {
     /// Looks through the flows of a switch, which are sorted by name.
     pub fn of(flows: &[Declared<FlowMod>]) -> Self {
-        let mut all = Self::default();
+        let mut all = Self { dropped: dropped_ports(flows), ..Self::default() };
         for flow in flows.iter().map(|flow| &*flow.spec) {
             all.tables.extend(next_tables(flow).chain([flow.table_id]));
             let is_miss = flow.priority == 0 && flow.fields.fields().is_empty();
@@ -128,6 +128,23 @@ pub(super) fn continues(flow: &FlowMod) -> bool {
         NiciraAction::RegLoad(RegLoad { target: Subfield::of(STATE, CONTINUE_BIT, 1), value: 1 });
     actions_of(&flow.instructions)
         .any(|action| matches!(action, Action::Nicira(it) if **it == flag))
+}
+
+fn dropped_ports(flows: &[Declared<FlowMod>]) -> BTreeSet<PortNo> {
+    // The highest priority that drops all frames of a port, and that passes some; `None` stands for any port.
+    let [mut drops, mut passes] = [BTreeMap::new(), BTreeMap::new()];
+    for flow in flows.iter().map(|flow| &*flow.spec).filter(|flow| flow.table_id == TableId(0)) {
+        let acts =
+            actions_of(&flow.instructions).next().is_some() || next_tables(flow).next().is_some();
+        if acts || flow.fields.fields().len() == 1 {
+            let highest = if acts { &mut passes } else { &mut drops }
+                .entry(flow.fields.in_port())
+                .or_insert(0);
+            *highest = flow.priority.max(*highest);
+        }
+    }
+    drops.retain(|port, priority| passes.get(port).max(passes.get(&None)) < Some(priority));
+    drops.into_keys().flatten().collect()
 }
 
 fn next_tables(flow: &FlowMod) -> impl Iterator<Item = TableId> {

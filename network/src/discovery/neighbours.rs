@@ -83,8 +83,12 @@ impl Neighbours {
 
     /// Records which links to `dpid` the cluster knows; one that was not seen here gets a full lifetime.
     pub(crate) fn follow(&mut self, topology: &Topology, dpid: Dpid, now: Time) {
-        for heard in self.heard.values_mut() {
-            heard.is_known = false;
+        for ((port, ..), heard) in &mut self.heard {
+            let was_known = std::mem::take(&mut heard.is_known);
+            if was_known && heard.reach == Reach::Cable && !topology.is_link(dpid, *port) {
+                // The other switch may have lost its controllers. Its next frame makes this a new link.
+                (heard.ready, heard.reported) = (None, None);
+            }
         }
         let links = topology.links_to(dpid).map(|link| (link, Reach::Cable));
         let paths = topology.paths_to(dpid).map(|path| (path, Reach::Segment));
@@ -275,6 +279,19 @@ mod tests {
         neighbours.follow(&Topology::new([found]), TWO, AT(1));
         assert!(!neighbours.is_pending(PortNo(1), AT(1)));
         assert_eq!(neighbours.new_links(TWO, AT(9), |_| true), []);
+    }
+
+    #[test]
+    fn a_cable_that_the_cluster_has_dropped_returns_as_a_new_one() {
+        let mut neighbours = Neighbours::default();
+        let found = link(1, 1, 2, 1);
+        assert!(neighbours.learn(found, Reach::Cable, Some(AT(0)), AT(0)));
+        neighbours.follow(&Topology::new([found]), TWO, AT(0));
+        neighbours.follow(&Topology::new([]), TWO, AT(5));
+        assert_eq!(neighbours.new_links(TWO, AT(5), |_| true), [], "no frame has crossed it since");
+        assert!(neighbours.is_pending(PortNo(1), AT(5)));
+        assert!(neighbours.learn(found, Reach::Cable, Some(AT(7)), AT(6)));
+        assert_eq!(neighbours.new_links(TWO, AT(7), |_| true), [cable(found)]);
     }
 
     #[test]

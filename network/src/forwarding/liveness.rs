@@ -313,6 +313,9 @@ impl Cable {
     }
 
     fn fault(&self, cx: &Context<'_>, timeout: Timeout) -> Option<Verdict> {
+        if cx.setup.flows.dropped.contains(&self.link.to_port) {
+            return Some(Verdict::Failed);
+        }
         let doubt = self.doubt.filter(|doubt| !doubt.is_old)?;
         let is_unattended = cx.topology.unattended().contains(&self.link.from);
         let more = if self.has_echoes(cx, timeout) { Duration::ZERO } else { WITHOUT_ECHOES };

@@ -106,6 +106,7 @@ use knowledge::Knowledge;
 use loop_guard::LoopGuard;
 use openflow::{
     Action, Answer, BufferId, Dpid, FlowMod, FlowStats, Message, PacketIn, PortNo, PortStatus, Xid,
+    key,
 };
 use paths::Paths;
 use plan::Pipeline;
@@ -394,7 +395,7 @@ impl App for Forwarding {
     }
 
     fn knowledge_digest(&self) -> Option<u64> {
-        Some(digest(&self.known))
+        (self.known.aged_at == self.known.ticked_at).then(|| digest(&self.known))
     }
 
     fn import_knowledge(&mut self, bytes: &[u8], now: Duration) -> Result<(), ImportError> {
@@ -607,10 +608,10 @@ impl Forwarding {
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
         if cx.vlans.is_empty() {
-            self.send_flow(header, packet, [in_port, port], &[], out);
+            self.send_flow(header, packet, [in_port, port], None, out);
         } else {
             let retag = self.retag(cx, header, port).ok_or(DropReason::OtherVlan)?;
-            self.send_flow(header, packet, [in_port, port], &retag, out);
+            self.send_flow(header, packet, [in_port, port], Some(&retag), out);
         }
         Ok(())
     }
@@ -621,17 +622,24 @@ impl Forwarding {
         header: &Header,
         packet: &PacketIn,
         [in_port, port]: [PortNo; 2],
-        retag: &[Action],
+        retag: Option<&[Action]>,
         out: &mut dyn Out,
     ) {
         self.stats.forwarded += 1;
+        // Between VLANs, the flow of a frame whose tag names none must not take frames with a second tag.
+        let is_typed = retag.is_some() && header.tag == Some(0);
+        let retag = retag.unwrap_or_default();
         let pair = pair(header, in_port, port, packet.buffer_id);
         let is_news = self.sent.insert(&pair, self.now, self.hosts.revision());
-        if is_news && retag.is_empty() {
+        if is_news && retag.is_empty() && !is_typed {
             out.answer(Answer::Flow(&pair));
         } else if is_news {
             let actions = retag.iter().cloned().chain([Action::output(port)]);
-            out.send(&Message::FlowMod(FlowMod::from(&pair).with_actions(actions)));
+            let mut flow = FlowMod::from(&pair).with_actions(actions);
+            if is_typed {
+                flow.fields.set(key::ETH_TYPE, header.ethertype);
+            }
+            out.send(&Message::FlowMod(flow));
         }
         // The flow-mod releases a buffered packet.
         if !is_news || packet.buffer_id == BufferId::NO_BUFFER {

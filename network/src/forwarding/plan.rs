@@ -361,7 +361,9 @@ impl Forwarding {
         let (base, routing, needs) =
             (digest(&(at, pipeline.base)), &setup.policy.routing, pipeline.needs);
         let linked = Vec::from_iter(roles.iter().filter(|role| role.is_link).map(|role| role.port));
-        all.add((base, setup.is_upgraded, &linked), || probes::compile(at, setup, dpid, &linked));
+        all.add((base, setup.is_upgraded, &linked, &setup.flows.dropped), || {
+            probes::compile(at, setup, dpid, &linked)
+        });
         let (hosts_revision, waits) =
             (cx.directory.map(crate::Directory::revision), &self.known.waits);
         let of_routes = cx.directory.filter(|_| !routing.gateways.is_empty());

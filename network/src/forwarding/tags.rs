@@ -3,7 +3,7 @@
 use super::Forwarding;
 
 use crate::hosts::table::Host;
-use crate::packet::ethernet::Header;
+use crate::packet::ethernet::{Header, PROVIDER_VLAN, VLAN};
 use crate::policy::vlans::retag;
 use crate::{AppEvent, Context, Out, Station};
 use openflow::{Action, Actions, PortNo};
@@ -21,7 +21,11 @@ impl Forwarding {
         if cx.vlans.is_empty() {
             return Some(header.vlan);
         }
-        cx.wired_vlans().enter(in_port, header.tag)
+        let vlans = cx.wired_vlans();
+        let hides_tag = header.tag == Some(0) && matches!(header.ethertype, VLAN | PROVIDER_VLAN);
+        vlans
+            .enter(in_port, header.tag)
+            .filter(|_| !(hides_tag && vlans.refuses_second_tags(in_port)))
     }
 
     /// Returns the actions that set a frame's egress tag; `None` if the port is not in its VLAN.

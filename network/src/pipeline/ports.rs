@@ -183,8 +183,7 @@ fn add_ingress(at: Layout, role: &Role, vlans: &Vlans, flows: &mut Flows) {
     if role.senders.is_some() {
         flows.add(at.flow(Stage::Port, SCREENED, &role.frames(), [at.ask_controller()]));
     }
-    // A tag with the VLAN 0 becomes that of the port's VLAN. The port that removes it again would uncover a second tag.
-    if role.settings(vlans).is_some_and(|it| it.native().is_some() && !it.takes_all_tags()) {
+    if role.settings(vlans).is_some_and(PortVlans::refuses_second_tags) {
         let frames = role.frames().with(key::VLAN_VID, key::VLAN_PRESENT);
         for inner in [VLAN, PROVIDER_VLAN] {
             flows.add(at.flow(

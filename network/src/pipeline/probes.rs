@@ -23,7 +23,15 @@ pub(crate) fn compile(at: Layout, setup: &Setup, dpid: Dpid, links: &[PortNo]) -
     {
         flows.add(at.flow(Stage::Entry, PROBES, &discovery, report.clone()));
     }
-    for &port in links {
+    // A declared flow that drops all frames of a port takes its link out of use, so no probe may find that again.
+    let dropped = &setup.flows.dropped;
+    for &port in dropped.iter().filter(|_| setup.is_upgraded) {
+        for kind in [LLDP, EXPERIMENTAL] {
+            let probes = Cube::any().with(key::IN_PORT, port).with(key::ETH_TYPE, kind);
+            flows.add(at.flow(Stage::Entry, ECHOES, &probes, []));
+        }
+    }
+    for &port in links.iter().filter(|port| !dropped.contains(port)) {
         let [requests, replies] =
             [ECHO_REQUEST, ECHO_REPLY].map(|to| frames(EXPERIMENTAL, to).with(key::IN_PORT, port));
         // The source says which port has answered.

@@ -51,6 +51,11 @@ const MODES: [(&str, VlanMode); 4] = [
 ];
 
 impl PortVlans {
+    /// A tag with the VLAN 0 becomes that of the port's VLAN. The port that removes it again would uncover a second tag.
+    pub(crate) fn refuses_second_tags(&self) -> bool {
+        self.native().is_some() && !self.takes_all_tags()
+    }
+
     /// Returns the VLAN of frames that come in without a tag, if it takes any.
     pub(crate) fn native(&self) -> Option<u16> {
         match self.mode {
@@ -199,6 +204,11 @@ impl<'a> WiredVlans<'a> {
     /// As [`Vlans::enter`], for any port.
     pub fn enter(self, port: PortNo, tag: Option<u16>) -> Option<u16> {
         self.at(port).enter(port, tag)
+    }
+
+    /// Returns whether a port drops a frame that has a second tag behind one with the VLAN 0.
+    pub(crate) fn refuses_second_tags(self, port: PortNo) -> bool {
+        self.at(port).at_edge(port).is_some_and(PortVlans::refuses_second_tags)
     }
 
     /// As [`Vlans::leave`], for any port.

@@ -41,6 +41,18 @@ fn a_flood_stays_in_its_vlan_and_has_the_right_tag_behind_each_port() {
 }
 
 #[test]
+fn a_second_tag_behind_the_vlan_0_passes_neither_the_controller_nor_a_flow() {
+    let mut bench = bench();
+    bench.receive(&tagged(4, host(9), MacAddr::BROADCAST, 10));
+    let commands = bench.receive(&tagged(1, host(1), host(9), 0));
+    let adds = |flow: &&FlowMod| flow.command == FlowModCommand::Add;
+    let flow = flow_mods(&commands).into_iter().find(adds).expect("a priority alone gets a flow");
+    assert_eq!(flow.fields.get(key::ETH_TYPE), Some(0x0800));
+    let hiding = frame(host(9), host(1), 0x8100, &[0, 0, 0x81, 0x00, 0, 20, 0x08, 0x00, 1]);
+    assert!(packet_outs(&bench.receive(&packet_in(1, hiding))).is_empty());
+}
+
+#[test]
 fn a_flow_changes_the_tag_and_matches_the_one_that_comes() {
     let mut bench = bench();
     bench.receive(&tagged(4, host(9), MacAddr::BROADCAST, 10));

@@ -6,13 +6,13 @@ from collections import Counter
 
 from baton import wait_until
 from demos.site import inside, paced
-from harness import ofctl, sh, vsctl
+from harness import sh, vsctl
 
 from together.campus import Campus, carries, receive, run
 from together.streams import Stream
 
 
-def detours(is_short):
+def detours(_):
     """Traffic avoids a port with a flow that drops, uses the only link against BFD, and reaches a switch that has left."""
     with Campus("h1-s1 h2-s2 s1-s2 s1-s3 s3-s2") as net:
         net["h1"].setIP("10.0.0.1/24")
@@ -20,12 +20,6 @@ def detours(is_short):
         await_down = lambda count: wait_until(f"{count} links down", lambda: len(net.cluster.ask("link", "list")["down"]) == count)
         with Stream(net["h1"], net["h2"], "10.0.0.2", 6000, 0.01) as stream:
             stream.until_flowing()
-            if not is_short:
-                ofctl("add-flow", "s2", "priority=99,in_port=2,actions=drop")
-                await_down(1)
-                stream.until_flowing()
-                ofctl("del-flows", "s2", "--strict", "priority=99,in_port=2")
-                await_down(0)
             net.cluster.ask("flow", "add", "s2", "priority=99,in_port=2,actions=drop", "--name", "down")
             await_down(1)
             stream.until_flowing(100)

@@ -204,7 +204,7 @@ mod long {
                 "the switch shows one of Baton's",
             ),
             ("priority=2,in_port=v1-eth1,actions=output:\"v1-eth2\"", ""),
-            ("priority=3,actions=normal", "discovery of links and hosts stop"),
+            ("priority=3,actions=normal", "discovery of hosts stop"),
         ] {
             let said = expect(&lab.cluster, &format!("flow add s1 {flow}"), DONE).await.stderr;
             assert!(

@@ -45,7 +45,7 @@ fn causes(state: &Ownership) -> BTreeMap<(Subject, AlarmKind), (String, u32)> {
         .iter()
         .filter_map(|(cable, outage)| outage.closed(*cable).find(|link| is_connected(&link.to)));
     let failed = closed.map(|link| {
-        let other_cause = if is_connected(&link.from) { "a flow drops its frames" } else { "that switch has become a plain bridge" };
+        let other_cause = if is_connected(&link.from) { "a declared flow drops its frames" } else { "that switch has become a plain bridge" };
         let text = format!(
             "its link with port {} of switch {} has failed in one direction or both, although the port is up, or {other_cause}; next: check that switch and \
              the way there; if the link is gone for good: baton link forget {} {}",

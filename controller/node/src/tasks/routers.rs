@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
-const ROUND_INTERVAL: Duration = Duration::from_secs(1);
-/// Rounds in which a router must be down. The switches need one or two to find the router of a new route.
-const ROUNDS: u32 = 4;
+const ROUND_INTERVAL: Duration = Duration::from_millis(500);
+/// Rounds in which the router of a new route must be down. The switches need up to half of them to find it.
+const ROUNDS: u32 = 8;
 
 /// Keeps the alarm up to date, until the log ends.
 pub(crate) async fn run(log: Log, registry: Arc<Registry>, alarms: Alarms) {
@@ -38,17 +38,17 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, alarms: Alarms) {
     }
 }
 
-/// Returns for how many rounds each router has been down.
+/// Returns for how many rounds each router has been down. One that has been up needs no more time.
 fn next_round(
     before: &BTreeMap<String, u32>,
     routing: &Routing,
     directory: &Directory,
 ) -> BTreeMap<String, u32> {
-    let down = routing
-        .routers(directory)
-        .filter(|(_, host)| host.is_none())
-        .map(|(route, _)| route.hop_text());
-    down.map(|via| (before.get(&via).map_or(1, |rounds| rounds + 1), via))
-        .map(|(rounds, via)| (via, rounds))
-        .collect()
+    let rounds = |via: &str, is_up: bool| match before.get(via) {
+        _ if is_up => 0,
+        Some(0) => ROUNDS,
+        known => known.map_or(1, |rounds| rounds + 1),
+    };
+    let all = routing.routers(directory).map(|(route, host)| (route.hop_text(), host.is_some()));
+    all.map(|(via, is_up)| (via.clone(), rounds(&via, is_up))).collect()
 }

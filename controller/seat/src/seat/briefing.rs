@@ -1,7 +1,6 @@
 //! Sends the standbys what is known of the switch, so that a failover goes on from there.
 
 use super::cx::Cx;
-use super::rest::REST;
 use super::{Body, Io};
 use migration::{MigrationId, NodeId};
 use network::App;
@@ -31,7 +30,6 @@ impl Briefing {
         if now < self.next_at || !log.is_upgraded {
             return;
         }
-        self.next_at = now + REST * log.slowness();
         let standbys = Vec::from_iter(log.followers.iter().copied().filter(|node| *node != me));
         let Some(digest) = (!standbys.is_empty()).then(|| app.knowledge_digest()).flatten() else {
             return;
@@ -42,7 +40,7 @@ impl Briefing {
         }
         let bytes = app.knowledge(now);
         (self.sent, self.repeat_at) = (news, now + REPEAT_AFTER * log.slowness());
-        self.next_at = self.next_at.max(now + PAUSE_PER_BYTE * bytes.len() as u32);
+        self.next_at = now + PAUSE_PER_BYTE * bytes.len() as u32;
         for standby in standbys.into_iter().filter(|_| bytes.len() <= MAX_BYTES) {
             cx.tell(standby, MigrationId::default(), Body::Knowledge(bytes.clone()));
         }

@@ -12,8 +12,8 @@ use baton_metrics::health::{Health, Problem, unconnected};
 use baton_pki::utc::unix_ms;
 use baton_proto::admin::{Condition, Remedy, StatusReply, StatusRequest};
 use migration::NodeId;
-use state::{Alarm, Details, NodeState, Ownership};
-use std::collections::BTreeMap;
+use state::{Alarm, Details, NodeState, Ownership, Subject};
+use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
 
 impl Operations {
@@ -154,6 +154,11 @@ impl Operations {
             .collect();
         let logged = state.alarms().iter().map(|(alarm, details)| (alarm.clone(), details.clone()));
         alarms.extend(logged);
+        // The former owners of a switch hold the alarms of its ports for a few more seconds.
+        let mut seen = BTreeSet::new();
+        alarms.retain(|Alarm { subject, kind, .. }, _| {
+            !matches!(subject, Subject::Port(..)) || seen.insert((subject.clone(), *kind))
+        });
         alarms
     }
 

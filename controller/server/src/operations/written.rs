@@ -193,7 +193,7 @@ impl Warning {
         let switch = Named(dpid);
         match self {
             Self::TakesAll => format!(
-                "it takes every packet, so Baton's forwarding and its discovery of links and hosts stop at switch {switch}, and flows of a \
+                "it takes every packet, so Baton's forwarding and its discovery of hosts stop at switch {switch}, and flows of a \
                  lower priority match nothing; delete the flow to end that"
             ),
             Self::UncheckedPorts => format!(

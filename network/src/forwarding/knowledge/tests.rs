@@ -180,7 +180,7 @@ fn routine_work_leaves_the_digest_as_it_is() {
     let mut digest_after = |ticks| {
         (0..ticks).for_each(|_| drop(site.tick(&[])));
         site.app.known.shedding = Default::default();
-        site.app.knowledge_digest()
+        crate::policy::rules::digest(&site.app.known)
     };
     assert_eq!(digest_after(50), digest_after(77));
 }
