@@ -111,7 +111,7 @@ impl Operations {
     fn notes(&self, state: &Ownership) -> Vec<String> {
         let note = |dpid| {
             format!(
-                "switch {}: a declared flow takes every packet, so Baton forwards nothing there and finds no links",
+                "switch {}: a declared flow takes every packet, so Baton forwards nothing there and finds no hosts",
                 Named(dpid)
             )
         };
