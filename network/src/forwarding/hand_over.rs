@@ -1,6 +1,6 @@
 //! What an owner gives to the next one and to its standbys, and how the next one begins.
 
-use super::flows::delete_flows_from;
+use super::flows::{delete_flows, delete_flows_from};
 use super::hold_down::Term;
 use super::knowledge::Knowledge;
 use super::paths::CONVERGENCE;
@@ -9,6 +9,7 @@ use super::{FAILOVER, Forwarding, Paths, View};
 use crate::hosts::state::State;
 use crate::time::Clock;
 use crate::{App, Context, ImportError, Out};
+use openflow::Match;
 use std::time::Duration;
 
 impl Forwarding {
@@ -91,6 +92,9 @@ impl Forwarding {
                 self.hosts.inherit(station, host);
             }
         }
+        if !is_same {
+            self.delete_flows_to_lost_links(cx, out);
+        }
         self.known.probes.follow_topology(cx, !is_continued, self.time, out);
         if is_continued && !is_same {
             self.follow_links(cx, out);
@@ -121,5 +125,16 @@ impl Forwarding {
         }
         self.forget_other_vlans(cx, out);
         self.follow_hold_down(cx);
+    }
+
+    /// The last owner may not have seen the end of a link.
+    fn delete_flows_to_lost_links(&self, cx: &Context<'_>, out: &mut dyn Out) {
+        for port in cx.ports.iter().map(|it| it.port.port_no) {
+            let was_link = self.known.probes.liveness.watched(port).is_some()
+                || cx.topology.is_closed(cx.dpid, port);
+            if was_link && !self.view.is_link(port) {
+                delete_flows(Match::any(), port, out);
+            }
+        }
     }
 }

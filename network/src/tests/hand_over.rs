@@ -45,6 +45,21 @@ fn addresses_that_were_learnt_by_links_in_another_topology_are_not_taken_over() 
 }
 
 #[test]
+fn flows_to_a_link_that_has_failed_between_two_owners_are_deleted() {
+    let cable = link(2, 1, SELF, 1);
+    let mut source = Bench::settled();
+    source.topology = Topology::new([cable, cable.reversed()]);
+    source.tick();
+    for state in [Some(source.export()), None] {
+        let mut next = Bench::standby(true, Duration::ZERO);
+        next.topology = Topology::new([]).with_closed([cable].into(), [].into());
+        state.iter().for_each(|state| next.import(state));
+        let commands = next.tick();
+        assert!(flow_mods(&commands).iter().any(|it| it.out_port == PortNo(1)), "{commands:?}");
+    }
+}
+
+#[test]
 fn a_switch_that_moves_while_it_is_held_down_stays_held_down() {
     let state = Bench::new().export();
     let mut target = Bench { app: Forwarding::new(0), ..Bench::new() };
