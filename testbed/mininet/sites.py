@@ -5,7 +5,8 @@
 
 A seed chooses a topology, bonds, a segment, VLANs, rules, gateways, MTUs and services. In each round the file is edited and applied,
 hosts and switches move, a cable may be cut or fail silently, a switch may be dead for a while, and random frames are sent once.
-A router may stop answering. With `--moving`, every switch migrates three times a second all the while.
+Expectations, dry runs and `baton why` are then compared with packets. A router may stop answering.
+With `--moving`, every switch migrates three times a second all the while.
 A seed also draws what is no failure: a full or lossy link, paused switches, and lists that differ between switches.
 Ends with one JSON object; exits 0 only if all is well.
 """
@@ -32,6 +33,7 @@ from pathlib import Path
 from urllib.parse import urlencode
 
 import frames
+import predictions
 import sandbox
 from baton import Failure, wait_until
 from harness import LONG_LEASES, ofctl, running_cluster, say, sh, switch_process, vsctl
@@ -88,7 +90,7 @@ def main():
         say(f"site {seed} agrees with the model")
     kinds = ("delivered", "denied", "flooded", "tagged", "fragmented", "ipv6")
     kinds += ("translated", "chained", "to a group", "errors", "above the MTU", "cuts", *SILENT_FAULTS, "from a bond", "from a segment", *REFUSALS) * (options.sites >= 50)
-    kinds += (*STRAINS, "replies past spines", "dead routers") * (options.sites >= 50)
+    kinds += (*STRAINS, "replies past spines", "dead routers", "predicted losses", "predicted arrivals", "predictions for silent hosts") * (options.sites >= 50)
     assert options.sites == 1 or all(counts[kind] for kind in kinds), f"some kinds of frames were never tried: {counts}"
     print(json.dumps(dict(sorted(counts.items()))), flush=True)
     late = [kind for kind, limit in HEALS_WITHIN_MS.items() if counts[f"longest healing of a {kind} in ms"] > limit]
@@ -145,6 +147,8 @@ class Trial:
             self.silence_a_router()
             self.try_frames()
             self.unmute()
+        self.announce()
+        predictions.check(self, self.fate, [it for it in self.site.hosts if it.place != SEGMENT])
         self.stop_threads()
         wait_until("health", self.cluster.is_healthy)
         self.counts["sites"] += 1
@@ -589,12 +593,15 @@ class Trial:
                 got.append(onward)
         return got
 
+    def why(self, frame):
+        return self.get("why", packet=as_match(frame), dpid=dpid(frame.place[0]))
+
     def await_agreement(self, frame, expected):
         said = {}
         self.renew_addresses()
 
         def agrees():
-            said.update(self.get("why", packet=as_match(frame), dpid=dpid(frame.place[0])))
+            said.update(self.why(frame))
             copies = [(logical((f"s{int(visit['dpid'], 16)}", it["port"])), it.get("tag")) for visit in said["visits"] for it in visit["departures"]]
             notes = [(visit["dpid"], port) for visit in said["visits"] for port in re.findall(r"middlebox from port (\d+)", str(visit["notes"]))]
             copies = [it for it in copies if it[0] in self.wires.places.values()] + [(self.place_of(at, int(port)), None) for at, port in notes]
