@@ -129,15 +129,21 @@ impl Forwarding {
         }
     }
 
-    /// Reports the hosts of this switch that the directory lacks.
-    pub(super) fn share_hosts(&self, cx: &Context<'_>, out: &mut dyn Out) {
+    /// Reports the hosts of this switch that the directory lacks, unless a user has forgotten them while the switch moved.
+    pub(super) fn share_hosts(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let Some(directory) = cx.directory else { return };
         let is_known = |station: Station, port| {
             directory.find(station).is_some_and(|known| known.place() == (cx.dpid, port))
         };
-        for (station, host) in self.hosts.iter() {
-            if self.is_edge(host.port) && !is_known(station, host.port) {
-                out.tell(AppEvent::HostSeen(Sighting::of(station, host.port, None)));
+        let places = self.hosts.iter().map(|(station, host)| (station, host.port));
+        let missing =
+            places.filter(|(station, port)| self.is_edge(*port) && !is_known(*station, *port));
+        for (station, port) in Vec::from_iter(missing) {
+            if self.is_forgotten(cx, station) {
+                self.hosts.forget(station);
+                delete_flows_of(station, out);
+            } else {
+                out.tell(AppEvent::HostSeen(Sighting::of(station, port, None)));
             }
         }
     }

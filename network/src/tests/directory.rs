@@ -201,6 +201,20 @@ fn a_new_owner_without_state_adopts_the_hosts_of_the_directory() {
 }
 
 #[test]
+fn a_host_that_is_forgotten_during_a_move_stays_forgotten() {
+    let mut source = bench();
+    let commands = source.broadcast(1, 1);
+    source.told(&commands);
+    source.pass(Duration::from_secs(1));
+    let state = source.export();
+    let mut target = Bench { app: Forwarding::new(0), ..source };
+    let station = Station { vlan: 0, address: host(1) };
+    assert!(target.directory().depart(Dpid(SELF), station, 1).is_some());
+    target.import(&state);
+    assert_eq!(seen(&target.tick()), []);
+}
+
+#[test]
 fn a_replayed_frame_is_forwarded_and_does_not_move_its_sender_back() {
     let mut bench = bench();
     bench.ask(1, 1, ip(9));
