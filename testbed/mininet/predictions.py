@@ -9,7 +9,7 @@ import subprocess
 import time
 
 import frames
-from baton import wait_until
+from baton import Failure, wait_until
 from harness import ofctl
 from reference import GATEWAY_MAC, Frame
 
@@ -96,9 +96,13 @@ class Pair:
         for known in trial.get("hosts")["hosts"]:
             if known["mac"] == receiver.mac:
                 trial.cluster.ask("host", "forget", receiver.mac, "--vlan", str(known["vlan"]))
-        # The flows of the pipeline's stage for destinations, and those of reactive mode.
-        lead_there = re.compile(rf"cookie=0x(ba028|6261746f6e000001).*dl_dst={receiver.mac}")
-        wait_until("the switches to forget the host", lambda: not any(lead_there.search(ofctl("dump-flows", it)) for it in trial.switches))
+        # The flows of the pipeline's stage for destinations, and those of reactive mode. A service's have a note, and stay.
+        lead_there = re.compile(rf"cookie=0x(ba028|6261746f6e000001).*dl_dst={receiver.mac}(?!.*note:)")
+        left = lambda: [(it, line) for it in trial.switches for line in ofctl("dump-flows", it).splitlines() if lead_there.search(line)]
+        try:
+            wait_until("the switches to forget the host", lambda: not left(), ARRIVAL_LIMIT_S)
+        except Failure as error:
+            raise AssertionError(f"{receiver} is forgotten, and has the flows {left()}\n{trial.get('hosts')}") from error
         arrives = self.arrives(is_due)
         trial.announce()
         return arrives
