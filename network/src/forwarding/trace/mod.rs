@@ -62,6 +62,8 @@ pub const NOT_FOLLOWED: &str = "not followed: ";
 const MAX_CHOICES: usize = 8;
 /// Resubmits of any kind that are followed within each other while actions wait behind them. Each takes some of the stack.
 const MAX_NESTED: usize = 320;
+/// What a resubmit within `ct`, `clone` or a group counts in addition.
+const COST_OF_ACTION: usize = 3;
 
 /// Traces a packet through these flows and groups, starting at table `first`. Middleboxes are taken to pass every frame.
 pub fn trace(
@@ -162,88 +164,98 @@ impl Run<'_> {
 
     fn apply(&mut self, actions: &[Action], packet: &mut Packet) {
         for action in actions {
-            match action {
-                Action::Output { port, .. } => self.leave(*port, packet),
-                Action::Enqueue { port, .. } => self.leave(*port, packet),
-                Action::Group(group) => self.enter(*group, packet),
-                Action::SetField(field) => packet.write(field),
-                Action::PushVlan(_) => packet.push_tag(),
-                Action::PopVlan => packet.pop_tag(),
-                Action::CopyField(copy) => {
-                    let value = packet.bits(copy.source.field.id, copy.source.offset, copy.bits);
-                    packet.set_bits(copy.target.field, copy.target.offset, copy.bits, value);
+            match resubmitted_to(action) {
+                Some(table) => self.resubmit(table, packet),
+                None => {
+                    self.nested += COST_OF_ACTION;
+                    self.act(action, packet);
+                    self.nested -= COST_OF_ACTION;
                 }
-                Action::DecNwTtl => {
-                    let lower = packet.get(nxm::IP_TTL).map(|it| it.saturating_sub(1));
-                    lower.into_iter().for_each(|it| packet.set(nxm::IP_TTL, it));
-                }
-                Action::Nicira(nicira) => match &**nicira {
-                    NiciraAction::ResubmitTable { table, .. } if *table != TableId::ALL => {
-                        self.resubmit(*table, packet)
-                    }
-                    NiciraAction::Clone(actions) => self.apply(actions, &mut packet.clone()),
-                    NiciraAction::RegLoad(RegLoad { target, value }) => {
-                        packet.set_bits(target.field, target.offset, target.bits, (*value).into());
-                    }
-                    NiciraAction::RegLoad2(field) => packet.write(field),
-                    NiciraAction::RegMove(RegMove { bits, source, target }) => {
-                        let value = packet.bits(source.field.id, source.offset, *bits);
-                        packet.set_bits(target.field, target.offset, *bits, value);
-                    }
-                    NiciraAction::BundleLoad { bundle, target } => {
-                        let ports: Vec<_> =
-                            bundle.members.iter().map(|it| PortNo::from(*it).to_string()).collect();
-                        if bundle.algorithm != 0 {
-                            self.note(format!("it takes one of the ports {}", ports.join(", ")));
-                        }
-                        let first = bundle.members.first().map_or(0, |port| port.0);
-                        packet.set_bits(target.field, target.offset, target.bits, first.into());
-                    }
-                    NiciraAction::Bundle(bundle) => {
-                        self.note("it takes one port of the bond".to_owned());
-                        bundle
-                            .members
-                            .iter()
-                            .take(1)
-                            .for_each(|port| self.leave((*port).into(), packet));
-                    }
-                    NiciraAction::Multipath(Multipath { target, max_link, .. }) => {
-                        if *max_link > 0 {
-                            self.note(
-                                "a hash of its connection chooses; the first choice is shown"
-                                    .to_owned(),
-                            );
-                        }
-                        packet.set_bits(target.field, target.offset, target.bits, 0);
-                    }
-                    NiciraAction::CheckPktLarger { target, .. } => {
-                        packet.set_bits(target.field, target.offset, 1, 0)
-                    }
-                    NiciraAction::Nat(nat) => packet.translate(nat),
-                    NiciraAction::Learn2 { learn, .. } if learn.cookie == LEARNT => {
-                        self.learnt = Some((learn.clone(), packet.clone()))
-                    }
-                    NiciraAction::Ct(Conntrack { table: Some(table), actions, .. }) => {
-                        self.note("it is taken for the first packet of its connection".to_owned());
-                        let mut tracked = packet.tracked();
-                        self.apply(actions, &mut tracked);
-                        self.resubmit(*table, &mut tracked);
-                    }
-                    NiciraAction::Ct(_) | NiciraAction::CtClear => packet.set(nxm::CT_STATE, 0),
-                    NiciraAction::Controller { .. } | NiciraAction::Controller2(_) => {
-                        self.leave(PortNo::CONTROLLER, packet);
-                    }
-                    NiciraAction::Note(_) | NiciraAction::FinTimeout { .. } => {}
-                    _ => self.note_skipped(action),
-                },
-                // They change nothing that decides where it goes.
-                Action::SetQueue(_)
-                | Action::SetNwTtl(_)
-                | Action::Meter(_)
-                | Action::CopyTtlIn
-                | Action::CopyTtlOut => {}
-                action => self.note_skipped(action),
             }
+        }
+    }
+
+    /// Carries out any other action. Its large stack frame must stay out of the recursion of resubmits.
+    #[inline(never)]
+    fn act(&mut self, action: &Action, packet: &mut Packet) {
+        match action {
+            Action::Output { port, .. } => self.leave(*port, packet),
+            Action::Enqueue { port, .. } => self.leave(*port, packet),
+            Action::Group(group) => self.enter(*group, packet),
+            Action::SetField(field) => packet.write(field),
+            Action::PushVlan(_) => packet.push_tag(),
+            Action::PopVlan => packet.pop_tag(),
+            Action::CopyField(copy) => {
+                let value = packet.bits(copy.source.field.id, copy.source.offset, copy.bits);
+                packet.set_bits(copy.target.field, copy.target.offset, copy.bits, value);
+            }
+            Action::DecNwTtl => {
+                let lower = packet.get(nxm::IP_TTL).map(|it| it.saturating_sub(1));
+                lower.into_iter().for_each(|it| packet.set(nxm::IP_TTL, it));
+            }
+            Action::Nicira(nicira) => match &**nicira {
+                NiciraAction::Clone(actions) => self.apply(actions, &mut packet.clone()),
+                NiciraAction::RegLoad(RegLoad { target, value }) => {
+                    packet.set_bits(target.field, target.offset, target.bits, (*value).into());
+                }
+                NiciraAction::RegLoad2(field) => packet.write(field),
+                NiciraAction::RegMove(RegMove { bits, source, target }) => {
+                    let value = packet.bits(source.field.id, source.offset, *bits);
+                    packet.set_bits(target.field, target.offset, *bits, value);
+                }
+                NiciraAction::BundleLoad { bundle, target } => {
+                    let ports: Vec<_> =
+                        bundle.members.iter().map(|it| PortNo::from(*it).to_string()).collect();
+                    if bundle.algorithm != 0 {
+                        self.note(format!("it takes one of the ports {}", ports.join(", ")));
+                    }
+                    let first = bundle.members.first().map_or(0, |port| port.0);
+                    packet.set_bits(target.field, target.offset, target.bits, first.into());
+                }
+                NiciraAction::Bundle(bundle) => {
+                    self.note("it takes one port of the bond".to_owned());
+                    bundle
+                        .members
+                        .iter()
+                        .take(1)
+                        .for_each(|port| self.leave((*port).into(), packet));
+                }
+                NiciraAction::Multipath(Multipath { target, max_link, .. }) => {
+                    if *max_link > 0 {
+                        self.note(
+                            "a hash of its connection chooses; the first choice is shown"
+                                .to_owned(),
+                        );
+                    }
+                    packet.set_bits(target.field, target.offset, target.bits, 0);
+                }
+                NiciraAction::CheckPktLarger { target, .. } => {
+                    packet.set_bits(target.field, target.offset, 1, 0)
+                }
+                NiciraAction::Nat(nat) => packet.translate(nat),
+                NiciraAction::Learn2 { learn, .. } if learn.cookie == LEARNT => {
+                    self.learnt = Some((learn.clone(), packet.clone()))
+                }
+                NiciraAction::Ct(Conntrack { table: Some(table), actions, .. }) => {
+                    self.note("it is taken for the first packet of its connection".to_owned());
+                    let mut tracked = packet.tracked();
+                    self.apply(actions, &mut tracked);
+                    self.resubmit(*table, &mut tracked);
+                }
+                NiciraAction::Ct(_) | NiciraAction::CtClear => packet.set(nxm::CT_STATE, 0),
+                NiciraAction::Controller { .. } | NiciraAction::Controller2(_) => {
+                    self.leave(PortNo::CONTROLLER, packet);
+                }
+                NiciraAction::Note(_) | NiciraAction::FinTimeout { .. } => {}
+                _ => self.note_skipped(action),
+            },
+            // They change nothing that decides where it goes.
+            Action::SetQueue(_)
+            | Action::SetNwTtl(_)
+            | Action::Meter(_)
+            | Action::CopyTtlIn
+            | Action::CopyTtlOut => {}
+            action => self.note_skipped(action),
         }
     }
 
@@ -262,8 +274,7 @@ impl Run<'_> {
             return;
         }
         if self.nested >= MAX_NESTED {
-            return self
-                .note(format!("{NOT_FOLLOWED}more than {MAX_NESTED} resubmits within each other"));
+            return self.note(format!("{NOT_FOLLOWED}so many resubmits within each other"));
         }
         let before = (self.depth, self.nested, self.flow);
         if self.descend(table) {
@@ -387,6 +398,7 @@ fn resubmitted_to(action: &Action) -> Option<TableId> {
 
 /// Returns the flow of a table that takes a packet: the first of those with the highest priority. A conjunctive match has the priority of
 /// its clauses.
+#[inline(never)]
 fn look_up<'a>(
     flows: &'a [FlowStats],
     table: TableId,
