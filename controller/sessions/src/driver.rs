@@ -162,6 +162,7 @@ impl Io for Driver<'_> {
                 policy: Arc::clone(state.policy()),
                 entries: Arc::clone(state.entries()),
                 is_upgraded: state.level() == Level::NEWEST,
+                now: now.uptime,
             };
             let declared = (state.declared().get(&dpid).cloned(), state.withdrawn(dpid));
             (inputs, declared, restored_at_ms, state.switches().get(&dpid).map(|it| it.token))

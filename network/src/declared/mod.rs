@@ -8,7 +8,7 @@ mod written;
 
 pub use notation::{NoSpec, Spec, parse_flow};
 pub use port_names::PortNames;
-pub use setup::{RULES_PRIORITY, Setup, UserFlows};
+pub use setup::{Former, RULES_PRIORITY, Setup, UserFlows};
 pub use tables::{
     Claim, Declared, Expiry, Kind, Leftovers, Sender, State, Status, cookie, shows_rules,
 };

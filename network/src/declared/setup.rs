@@ -2,11 +2,12 @@
 
 use super::{Declared, PortNames, cookie};
 use crate::entries::Entries;
-use crate::{Mode, Policy};
+use crate::{Interface, Mode, Policy, Vlans};
 use openflow::nicira::{RegLoad, Subfield};
 use openflow::{Action, Dpid, FlowMod, Instruction, NiciraAction, PortNo, TableId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 use tables::layout::registers::STATE;
 
 /// The policy, what the switch can do, and what users' flows have taken there.
@@ -36,6 +37,19 @@ pub struct Setup {
     pub leftovers: tables::Leftovers,
     /// Whether every node runs this release.
     pub is_upgraded: bool,
+    /// What hosts may have been told before the last changes. An owner that has failed may not have withdrawn it.
+    pub former: Vec<Arc<Former>>,
+}
+
+/// The gateways and the VLANs of a switch's ports, as they were until some time.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Former {
+    /// When they were replaced.
+    pub until: Duration,
+    /// The gateways, by VLAN.
+    pub gateways: BTreeMap<u16, Interface>,
+    /// VLANs by port.
+    pub vlans: Arc<Vlans>,
 }
 
 /// What the declared flows of a switch mean for Baton's own.

@@ -31,8 +31,15 @@ pub(super) struct Advertisements {
 const ADVERTISE_EVERY: Duration = Duration::from_secs(200);
 /// `MAX_FINAL_RTR_ADVERTISEMENTS` (RFC 4861 §10).
 const WITHDRAWALS: u8 = 3;
+/// For how long a new owner repeats the withdrawals of a change. Later, another router may have the network.
+const RECALL_FOR: Duration = Duration::from_secs(60);
 
 impl Advertisements {
+    /// Takes in that a failed owner may have told more than this copy knows.
+    pub(super) fn start_over(&mut self) {
+        self.repeat_at = Time::default();
+    }
+
     /// Sends what is due by the `ports` with hosts. It is called once a second.
     pub(super) fn send(
         &mut self,
@@ -41,6 +48,9 @@ impl Advertisements {
         now: Time,
         out: &mut dyn Out,
     ) {
+        if self.repeat_at == Time::default() {
+            self.recall(cx);
+        }
         let mut wanted = cx.setup.policy.interfaces.vlans.clone();
         wanted.retain(|_, it| !it.advertised.is_empty());
         let inputs = (wanted, ports, cx.vlans.digest());
@@ -85,6 +95,22 @@ impl Advertisements {
         told.advertised.extend(&interface.advertised);
         told.mtu = interface.mtu.or(told.mtu);
         (told.advertised.len(), told.mtu) != before
+    }
+
+    /// Records what an earlier owner may have told.
+    fn recall(&mut self, cx: &Context<'_>) {
+        for former in cx.setup.former.iter().filter(|it| cx.now < it.until + RECALL_FOR) {
+            for (vlan, interface) in
+                former.gateways.iter().filter(|(_, it)| !it.advertised.is_empty())
+            {
+                let ports = cx.ports.iter().map(|entry| entry.port.port_no);
+                for place in ports.filter_map(|port| {
+                    Some((port, former.vlans.wired(cx.topology, cx.dpid).leave(port, *vlan)?))
+                }) {
+                    self.record(place, interface);
+                }
+            }
+        }
     }
 
     /// Records what the ports tell now; returns the withdrawals of the rest. A port that is down gets its own when it is back.

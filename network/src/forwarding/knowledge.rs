@@ -121,6 +121,7 @@ impl Knowledge {
     pub(super) fn start_over(&mut self, probed: Option<Time>, now: Time) {
         self.hold_down = HoldDown::new(now, probed);
         self.probes.start_over(now);
+        self.advertisements.start_over();
         self.drop_waiting_packets();
         let stale_until = now + Duration::from_secs(HARD_TIMEOUT_S.into());
         self.flows = Flows { stale_until, are_gone: false, host_came_at: now, ..self.flows };

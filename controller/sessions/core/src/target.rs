@@ -2,12 +2,13 @@
 
 use network::Policy;
 use network::declared::{
-    Declared, Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows,
+    Declared, Former, Kind, Leftovers, PortNames, Setup, State, Status, Target, UserFlows,
 };
 use network::entries::Entries;
 use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The target that a session has built last.
 #[derive(Debug, Default)]
@@ -16,6 +17,9 @@ pub struct TargetBuilder {
     declared: Arc<Target>,
     target: Arc<Target>,
 }
+
+/// Changes of gateways and VLANs that a setup remembers.
+const MAX_FORMER: usize = 8;
 
 /// What a setup depends on, besides the declared objects.
 #[derive(Debug)]
@@ -44,6 +48,8 @@ pub struct TargetInputs {
     pub entries: Arc<Entries>,
     /// Whether every node runs this release.
     pub is_upgraded: bool,
+    /// The time since the node started.
+    pub now: Duration,
 }
 
 impl TargetBuilder {
@@ -67,6 +73,7 @@ impl TargetBuilder {
             policy,
             entries,
             is_upgraded,
+            now,
         } = inputs;
         let known = &self.target.setup;
         let is_same = known.revision > 0
@@ -87,6 +94,8 @@ impl TargetBuilder {
             true => Arc::clone(known),
             false => Arc::new(Setup {
                 revision: known.revision + 1,
+                former: self
+                    .former(has_new_vlans || policy.interfaces != known.policy.interfaces, now),
                 is_upgraded,
                 has_pipeline,
                 leftovers: Leftovers {
@@ -114,6 +123,15 @@ impl TargetBuilder {
         }
         (self.declared, self.target) = (declared, Arc::new(target));
         Arc::clone(&self.target)
+    }
+
+    /// Returns the former states for the next setup, the newest first.
+    fn former(&self, has_changed: bool, until: Duration) -> Vec<Arc<Former>> {
+        let (known, vlans) = (&self.target.setup, Arc::clone(&self.declared.vlans));
+        let last = has_changed.then(|| {
+            Arc::new(Former { until, gateways: known.policy.interfaces.vlans.clone(), vlans })
+        });
+        last.into_iter().chain(known.former.iter().cloned()).take(MAX_FORMER).collect()
     }
 
     fn add_rules(&self, target: &mut Target, dpid: Dpid, version: Version) {

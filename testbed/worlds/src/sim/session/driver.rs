@@ -196,6 +196,7 @@ impl seat::Io for Driver<'_, '_> {
             policy: Arc::clone(self.io.log.policy()),
             entries: Arc::clone(self.io.log.entries()),
             is_upgraded: self.io.log.level() == state::Level::NEWEST,
+            now: self.now(),
         };
         self.kept.target.build(Arc::clone(self.io.declared), inputs)
     }
