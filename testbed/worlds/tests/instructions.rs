@@ -7,13 +7,13 @@ use worlds::flood::{Flood, HOSTS};
 
 /// The count of each case in the profile `model` on x86-64. Change one with the code that changes it, and say why.
 const COUNTS: [(Flood, u64); 7] = [
-    (owner(V1_0, BestEffort), 1_519),
-    (owner(V1_3, BestEffort), 1_529),
-    (owner(V1_4, BestEffort), 1_528),
-    (owner(V1_5, BestEffort), 1_528),
-    (owner(V1_3, AtLeastOnce), 1_723),
-    (owner(V1_4, ExactlyOnce), 1_967),
-    (Flood { has_standby: true, ..owner(V1_3, AtLeastOnce) }, 2_172),
+    (owner(V1_0, BestEffort), 1_482),
+    (owner(V1_3, BestEffort), 1_493),
+    (owner(V1_4, BestEffort), 1_493),
+    (owner(V1_5, BestEffort), 1_493),
+    (owner(V1_3, AtLeastOnce), 1_693),
+    (owner(V1_4, ExactlyOnce), 1_954),
+    (Flood { has_standby: true, ..owner(V1_3, AtLeastOnce) }, 2_148),
 ];
 /// Room for another release of the compiler, in percent.
 const TOLERANCE: u64 = 2;
