@@ -51,7 +51,11 @@ impl Installation {
 
 /// Returns the pipeline's flows and all meters of a switch, in the notation of `ovs-ofctl`.
 pub fn dump(switch: &Switch) -> BTreeSet<String> {
-    let flows = switch.flows().iter().filter(|flow| Stage::of(flow.cookie).is_some());
+    // A declared flow that drops a port's frames adds flows for the probes from that port, whatever the list is.
+    let is_of_port =
+        |flow: &Flow| flow.table_id.0 == 0 && takes_probes(flow) && flow.fields.in_port().is_some();
+    let flows =
+        switch.flows().iter().filter(|flow| Stage::of(flow.cookie).is_some() && !is_of_port(flow));
     let meters = switch.meters().into_iter().map(|meter| ofctl::meter_config(&meter).to_string());
     flows.map(text).chain(meters).collect()
 }
