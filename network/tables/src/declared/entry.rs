@@ -51,6 +51,8 @@ pub(super) struct Entry {
     before: Option<Form>,
     /// Whether it was resent because the switch reported another form.
     resent: bool,
+    /// Whether the switch may have it with another match or priority.
+    may_be_elsewhere: bool,
     /// The last query sent before this changed; its reply is stale for this object.
     changed_in: u32,
     /// A query's number, and what its reply showed.
@@ -127,6 +129,7 @@ impl Entry {
             reported: None,
             before: None,
             resent: false,
+            may_be_elsewhere: false,
             changed_in: 0,
             observed: None,
         }
@@ -145,6 +148,7 @@ impl Entry {
         (self.spec, self.form) = (spec, form);
         (self.reported, self.failure, self.resent) = (None, None, false);
         (self.not_before, self.failures, self.changed_in) = (Duration::ZERO, 0, query);
+        self.may_be_elsewhere |= shown.place != form.place;
         match self.stage {
             Stage::Unseen | Stage::Missing => return,
             Stage::Due => {}
@@ -344,6 +348,19 @@ impl Entry {
         if last.is_none_or(|(_, last)| similarity(&last) < similarity(&observed)) {
             self.observed = Some((query, observed));
         }
+    }
+
+    /// Returns whether a query for its match is enough to verify it.
+    pub(super) fn awaits_proof_in_place(&self) -> bool {
+        self.stage == Stage::Unverified && !self.may_be_elsewhere
+    }
+
+    /// Records that a query for its match has ended; returns whether that has failed to verify it. The switch may have changed the match.
+    pub(super) fn lacks_proof_in_place(&mut self, query: u32) -> bool {
+        let is_seen = self.observed.is_some_and(|(seen_in, _)| seen_in == query);
+        let lacks = self.awaits_proof_in_place() && self.changed_in < query && !is_seen;
+        self.may_be_elsewhere |= lacks;
+        lacks
     }
 
     /// Evaluates a complete reply; returns whether anything changed.

@@ -1,6 +1,6 @@
 //! A multipart request to the switch, and the evaluation of its reply.
 
-use super::entry::{Observed, Vacancy};
+use super::entry::{Entry, Observed, Vacancy};
 use super::objects::Objects;
 use super::spec::{Key, Spec, reported_form, used_by_flow, used_by_group};
 use super::{Kind, normal};
@@ -55,10 +55,13 @@ impl Scope {
         !matches!(self, Scope::Of(_) | Scope::At(_))
     }
 
-    /// Adapts the scope to the version: OpenFlow 1.0 cannot filter by cookie.
-    pub(super) fn in_version(self, version: Version) -> Self {
+    /// Adapts the scope to the switch's version: OpenFlow 1.0 cannot filter by cookie.
+    pub(super) fn in_version(self, objects: &Objects) -> Self {
+        let is_in_place = |key| objects.entries.get(key).is_some_and(Entry::awaits_proof_in_place);
         match self {
-            Scope::Declared | Scope::Of(_) if version == Version::V1_0 => Scope::Flows,
+            scope if objects.version > Version::V1_0 => scope,
+            Scope::Of(key) if is_in_place(key) => Scope::At(key),
+            Scope::Declared | Scope::Of(_) => Scope::Flows,
             scope => scope,
         }
     }
@@ -173,7 +176,8 @@ impl Query {
                 _ if self.taken.contains(&key) => Vacancy::Taken,
                 _ => Vacancy::Free,
             };
-            has_changed |= entry.conclude(self.number, vacancy, now);
+            let is_open = self.scope == Scope::At(key) && entry.lacks_proof_in_place(self.number);
+            has_changed |= is_open || entry.conclude(self.number, vacancy, now);
         });
         objects.knows_flows |= matches!(self.scope, Scope::Declared | Scope::Flows);
         match self.scope {

@@ -304,7 +304,7 @@ impl Tracker for Tracking {
             return;
         }
         if let Some(scope) = self.next_query(&tallies, now) {
-            return self.ask(scope.in_version(self.objects.version), now, out);
+            return self.ask(scope.in_version(&self.objects), now, out);
         }
         let strays = self.objects.take_strays(BATCH);
         if !strays.is_empty() {

@@ -181,6 +181,30 @@ fn openflow_1_0_has_flows_without_groups_and_meters() {
     assert_eq!(lab.flows(), ["5 in_port=3 -> "]);
 }
 
+#[test]
+fn openflow_1_0_lists_all_flows_only_if_one_more_is_not_in_its_place() {
+    let widens: fn(&mut Message) -> bool = |message| {
+        if let Message::FlowMod(flow) = message {
+            flow.fields = openflow::Match::any();
+        }
+        true
+    };
+    let keeps: fn(&mut Message) -> bool = |_| true;
+    for (received, state, lists) in
+        [(keeps, State::Installed, false), (widens, State::Rewritten, true)]
+    {
+        let mut lab = Lab::speaking(Version::V1_0);
+        lab.declare_flows([telnet_1_0()]);
+        lab.pass(1);
+        (lab.received, lab.sent) = (received, Vec::new());
+        lab.declare_flows([telnet_1_0(), flow("more", to(1, 4).with_priority(8))]);
+        lab.pass(1);
+        let all = openflow::MultipartRequestBody::Flow(openflow::FlowStatsRequest::all());
+        let is_list = |it: &Message| matches!(it, Message::MultipartRequest(it) if it.body == all);
+        assert_eq!((lab.state("more"), lab.sent.iter().any(is_list)), (state, lists));
+    }
+}
+
 /// OpenFlow 1.0 has masks of prefixes only.
 fn telnet_1_0() -> Declared<FlowMod> {
     let fields = Match::any()
