@@ -103,8 +103,12 @@ def calls(options):
             address = chance.choice(ADDRESSES)
             lab.say(step)
             if step == "call":
-                (deny if address in allowed else allow)(address)
-                allowed ^= {address}
+                # If the firewall has forgotten the rule with its switch, no call can delete it, and its stored call still counts.
+                if address in allowed and deny(address):
+                    allowed.remove(address)
+                else:
+                    allow(address)
+                    allowed.add(address)
                 in_force = (in_force | {address}) & allowed
             else:
                 disturb(net, step, chance)
@@ -141,10 +145,11 @@ def allow(address):
 
 
 def deny(address):
-    """Deletes the address's rules by the numbers that the firewall lists."""
-    for rule in (rule for part in rest(RULES)[0]["access_control_list"] for rule in part["rules"]):
-        if rule.get("nw_dst") == address:
-            rest(RULES, {"rule_id": rule["rule_id"]}, "DELETE")
+    """Deletes the address's rules by the numbers that the firewall lists; returns whether it lists any."""
+    rules = [rule for part in rest(RULES)[0]["access_control_list"] for rule in part["rules"] if rule.get("nw_dst") == address]
+    for rule in rules:
+        rest(RULES, {"rule_id": rule["rule_id"]}, "DELETE")
+    return bool(rules)
 
 
 def disturb(net, step, chance):
