@@ -8,8 +8,10 @@ mod version_1_5;
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use openflow::{ErrorCode, Frame, Structure};
 
+use crate::refusals::assert_refused;
 use crate::{hex, stamped};
 
 /// A list whose elements have a length field.
@@ -308,54 +310,82 @@ const LISTS: &[List] = &[
 ];
 
 impl List {
-    /// Returns the message with the list holding `element` this many times, the last one saying it
-    /// has `length`.
-    pub(crate) fn message(&self, times: usize, length: Option<usize>) -> bytes::Bytes {
-        let element = hex(self.element);
-        let mut message = hex(self.head).to_vec();
-        message.extend_from_slice(&element.repeat(times));
-        let end = message.len();
-        message.extend_from_slice(&hex(self.tail));
+    /// Returns the message with the list holding `element` this many times.
+    pub(crate) fn message(&self, times: usize) -> Bytes {
+        self.holding(&hex(self.element).repeat(times))
+    }
+
+    /// Returns how many elements the longest message has room for.
+    pub(crate) fn room(&self) -> usize {
+        (usize::from(u16::MAX) - self.holding(&[]).len()) / hex(self.element).len()
+    }
+
+    /// Returns the message with these bytes as its list.
+    fn holding(&self, elements: &[u8]) -> Bytes {
+        let mut message = [&hex(self.head), elements, &hex(self.tail)].concat();
         for &(at, beside) in self.covers {
-            let covered = (times * element.len() + beside) as u16;
+            let covered = (elements.len() + beside) as u16;
             message[at..at + 2].copy_from_slice(&covered.to_be_bytes());
-        }
-        if let Some(length) = length {
-            let at = end - element.len() + self.length_at;
-            let bytes = (length as u16).to_be_bytes();
-            message[at..at + self.length_width].copy_from_slice(&bytes[2 - self.length_width..]);
         }
         stamped(&message)
     }
-}
 
-/// Returns the code that a fault has in the version of this first byte: OpenFlow 1.3 has those of properties among those
-/// of table features.
-fn code_in(version: u8, code: ErrorCode) -> ErrorCode {
-    match code {
-        ErrorCode::BAD_PROPERTY_LENGTH if version == 4 => ErrorCode::TABLE_FEATURES_LENGTH,
-        code => code,
+    /// Returns the element, saying that it has `length`.
+    fn saying(&self, length: usize) -> Vec<u8> {
+        let mut element = hex(self.element).to_vec();
+        let bytes = (length as u16).to_be_bytes();
+        element[self.length_at..][..self.length_width]
+            .copy_from_slice(&bytes[2 - self.length_width..]);
+        element
+    }
+
+    fn assert_refused(&self, what: &str, message: &Bytes) {
+        let code = match self.code {
+            // OpenFlow 1.3 has the codes of properties among those of table features.
+            ErrorCode::BAD_PROPERTY_LENGTH if message[0] == 4 => ErrorCode::TABLE_FEATURES_LENGTH,
+            code => code,
+        };
+        assert_refused(&format!("{} {what}", self.name), message, code);
     }
 }
 
 #[test]
 fn every_list_ends_at_every_bad_length() {
     for list in lists() {
-        let name = list.name;
-        let valid = list.message(1, None);
-        assert!(Frame::decode(&valid).is_ok(), "{name}: {:?}", Frame::decode(&valid));
+        let valid = Frame::decode(&list.message(1));
+        assert!(valid.is_ok(), "{}: {valid:?}", list.name);
 
-        let room = hex(list.element).len();
-        let mut bad = vec![0, 1, list.minimum - 1, room + 1, 0xffff];
+        let whole = hex(list.element).len();
+        let mut bad: Vec<usize> = (0..list.minimum).chain([whole + 1, whole + 8, 0xffff]).collect();
         if list.aligned {
             bad.extend([list.minimum + 1, list.minimum + 7]);
         }
         for length in bad {
-            let refusal = Frame::decode(&list.message(1, Some(length)))
-                .expect_err(&format!("{name} with length {length}"));
-            let code = code_in(valid[0], list.code);
-            assert_eq!(refusal.reply().code, code, "{name} with length {length}: {refusal}");
+            let message = list.holding(&list.saying(length));
+            list.assert_refused(&format!("with length {length}"), &message);
         }
+    }
+}
+
+/// Nothing follows the element that could be refused in its place.
+#[test]
+fn an_element_that_ends_early_is_refused() {
+    for list in lists().filter(|list| list.length_width == 2) {
+        for length in list.length_at + 2..list.minimum {
+            let message = list.holding(&list.saying(length)[..length.next_multiple_of(8)]);
+            list.assert_refused(&format!("cut to {length} bytes"), &message);
+        }
+    }
+}
+
+#[test]
+fn a_list_that_is_said_to_go_beyond_its_message_is_refused() {
+    for list in lists() {
+        // Only some lists have a length of their own.
+        let [(at, 0)] = *list.covers else { continue };
+        let mut message = list.message(1).to_vec();
+        message[at + 1] += 8;
+        list.assert_refused("beyond the message", &message.into());
     }
 }
 
@@ -368,12 +398,12 @@ fn used() -> Duration {
 #[test]
 fn a_message_full_of_the_smallest_elements_is_read_or_refused_at_once() {
     for list in lists() {
-        let room = usize::from(u16::MAX) - hex(list.head).len() - 64;
-        let times = room / hex(list.element).len();
-        let message = list.message(times, None);
+        let full = list.message(list.room());
+        let flawed = [hex(list.element).repeat(list.room() - 1), list.saying(0)].concat();
+        let flawed = list.holding(&flawed);
         let start = used();
-        let _ = Frame::decode(&message);
-        let _ = Frame::decode(&list.message(times, Some(0)));
+        let _ = Frame::decode(&full);
+        let _ = Frame::decode(&flawed);
         assert!(used() - start < Duration::from_secs(1), "{}", list.name);
     }
 }

@@ -11,7 +11,7 @@ use crate::nested::{NESTED, longest};
 #[test]
 fn a_list_of_twice_the_elements_costs_twice_as_much() {
     for list in lists() {
-        compare(list.name, |times| list.message(times, None).into());
+        compare(list.name, |times| list.message(times).into());
     }
 }
 

@@ -1,4 +1,6 @@
 //! What is wrong, and what the specification says to answer.
+//!
+//! Elements of lists that are too short, or go beyond their list, are in `lengths`.
 
 mod multipart;
 
@@ -81,11 +83,6 @@ fn every_fault_has_its_answer() {
             ErrorCode::BAD_MATCH_LENGTH,
         ),
         (
-            "a field wider than its match",
-            flow_mod(0, "0001 000c 80000005 00000001 00000000"),
-            ErrorCode::BAD_MATCH_LENGTH,
-        ),
-        (
             "an in_port of 3 bytes",
             flow_mod(0, "0001 000b 80000003 000001 0000000000"),
             ErrorCode::BAD_MATCH_LENGTH,
@@ -131,21 +128,6 @@ fn every_fault_has_its_answer() {
             ErrorCode::BAD_INSTRUCTION_LENGTH,
         ),
         (
-            "an action beyond its instruction",
-            flow_mod(0, &format!("{any} 0004 0010 00000000 0000 0010 00000001")),
-            ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
-            "an output that ends early",
-            packet_out("0000 0008 00000001"),
-            ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
-            "actions beyond the packet-out",
-            hex("04 0d 0018 00000007 ffffffff fffffffd 0008 000000000000"),
-            ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
             "an unknown action of 12 bytes",
             packet_out("0063 000c 0000000000000000"),
             ErrorCode::BAD_ACTION_LENGTH,
@@ -176,11 +158,6 @@ fn every_fault_has_its_answer() {
             ErrorCode::BAD_ACTION_SET_LENGTH,
         ),
         (
-            "a property of another length than its mask",
-            hex("05 1c 0010 00000007 0000 0006 0000 0000"),
-            ErrorCode::BAD_PROPERTY_LENGTH,
-        ),
-        (
             "a hello element without its padding",
             hex("05 00 000d 00000007 0009 0005 ff"),
             ErrorCode::BAD_REQUEST_LENGTH,
@@ -191,7 +168,7 @@ fn every_fault_has_its_answer() {
     }
 }
 
-fn assert_refused(what: &str, message: &Bytes, code: ErrorCode) {
+pub(crate) fn assert_refused(what: &str, message: &Bytes, code: ErrorCode) {
     let refusal = Frame::decode(message).expect_err(what);
     assert_eq!(refusal.reply().code, code, "{what}: {refusal}");
     assert_eq!(refusal.xid, Xid(7), "{what}");
@@ -218,11 +195,6 @@ fn every_fault_of_a_change_has_its_answer() {
             ErrorCode::GROUP_MOD_BUCKET,
         ),
         (
-            "a bucket beyond the group-mod",
-            "04 0f 0020 00000007 0000 00 00 00000004 0018 0000 ffffffff ffffffff 00000000",
-            ErrorCode::GROUP_MOD_BUCKET,
-        ),
-        (
             "a meter command of the future",
             "04 1d 0010 00000007 0003 0001 00000004",
             ErrorCode::METER_MOD_COMMAND,
@@ -246,12 +218,6 @@ fn every_fault_of_a_change_has_its_answer() {
         (
             "a table-mod of 1.3 with a property",
             "04 11 0018 00000007 02 000000 00000000 0002 0008 00000001",
-            ErrorCode::BAD_REQUEST_LENGTH,
-        ),
-        (
-            "queues of 1.3 with a property of 1.4",
-            "04 17 0028 00000007 00000001 00000000 00000003 00000001 0018 000000000000
-             0001 0008 01f4 0000",
             ErrorCode::BAD_REQUEST_LENGTH,
         ),
     ];

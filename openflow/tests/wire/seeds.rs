@@ -42,9 +42,8 @@ fn messages() -> Vec<(String, Vec<u8>)> {
         let kind = vector.frame.message.type_name().to_lowercase();
         (format!("{kind}-{number}"), vector.bytes.to_vec())
     });
-    let lists = lists().map(|list| {
-        (format!("list-of-{}", list.name.replace(' ', "-")), list.message(2, None).to_vec())
-    });
+    let lists = lists()
+        .map(|list| (format!("list-of-{}", list.name.replace(' ', "-")), list.message(2).to_vec()));
     let nested = NESTED.into_iter().flat_map(|(name, message)| {
         Version::ALL.map(|version| {
             let name = format!("{}-{version}", name.replace(' ', "-"));

@@ -24,7 +24,6 @@ pub(super) const LISTS: &[List] = &[
         name: "Nicira's actions for 1.0",
         head: "01 0d 0000 00000007 ffffffff fffd 0000",
         element: "ffff 0010 00002320 0001 0003 00000000",
-        minimum: 16,
         covers: &[(14, 0)],
         ..ACTIONS
     },

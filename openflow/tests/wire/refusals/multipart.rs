@@ -77,16 +77,6 @@ fn every_fault_in_a_multipart_message_has_its_answer() {
             ErrorCode::BAD_REQUEST_LENGTH,
         ),
         (
-            "a rate without its padding",
-            reply(5, 15, "00000001 00000002 0018 000000000000 0001 0006 0064 0000"),
-            ErrorCode::BAD_PROPERTY_LENGTH,
-        ),
-        (
-            "a vacancy without its padding",
-            reply(5, 14, "0010 01 00 00000000 0003 0007 145032 00"),
-            ErrorCode::BAD_PROPERTY_LENGTH,
-        ),
-        (
             "half a field in 1.3",
             table_features(4, "0008 0006 8000 0000"),
             ErrorCode::TABLE_FEATURES_LENGTH,
@@ -104,11 +94,6 @@ fn every_fault_in_a_multipart_message_has_its_answer() {
         (
             "a property without its padding",
             table_features(4, "0002 0005 01"),
-            ErrorCode::TABLE_FEATURES_LENGTH,
-        ),
-        (
-            "an action shorter than its header",
-            table_features(4, "0004 0008 0000 0003"),
             ErrorCode::TABLE_FEATURES_LENGTH,
         ),
         (

@@ -105,11 +105,6 @@ fn every_fault_has_its_answer() {
             ErrorCode::BAD_ACTION_LENGTH,
         ),
         (
-            "an action beyond its clone",
-            packet_out("ffff 0018 00002320 002a 000000000000 0012 0010 00000000"),
-            ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
             "a role that does not exist",
             hex("04 04 0014 00000007 00002320 0000000a 00000003"),
             ErrorCode::ROLE_BAD,
@@ -130,18 +125,6 @@ fn every_fault_has_its_answer() {
             ErrorCode::BAD_REQUEST_LENGTH,
         ),
         (
-            "a packet-in whose fields go beyond it",
-            hex("04 04 0028 00000007 00002320 00000011 00000114 0040 01 02 fedcba9876543210 0012
-                 000000000000"),
-            ErrorCode::BAD_MATCH_LENGTH,
-        ),
-        (
-            "a flow-mod whose fields go beyond it",
-            hex("04 04 0030 00000007 00002320 0000000d 0000000000000000 00 00 0000 0000 0000
-                 ffffffff ffff 0000 0001 000000000000"),
-            ErrorCode::BAD_MATCH_LENGTH,
-        ),
-        (
             "a flow-mod whose fields have no padding",
             hex("04 04 0036 00000007 00002320 0000000d 0000000000000000 00 00 0000 0000 0000
                  ffffffff ffff 0000 0006 000000000000 00000602 0800"),
@@ -159,12 +142,6 @@ fn every_fault_has_its_answer() {
                  ffffffff ffff 0000 0014 000000000000
                  00013d10 0000000000001234 00000000000000ff 00000000"),
             ErrorCode::BAD_MATCH_WILDCARDS,
-        ),
-        (
-            "a port of a tuple that ends early",
-            hex("04 04 0028 00000007 00002320 00000020 06 00000000000000
-                 0000 0010 00000000 0002 0006 0005 0000"),
-            ErrorCode::TABLE_FEATURES_LENGTH,
         ),
         (
             "a statistic of IPFIX that ends early",

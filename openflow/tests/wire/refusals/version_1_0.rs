@@ -49,16 +49,6 @@ fn every_fault_has_its_answer() {
             ErrorCode::BAD_ACTION_LENGTH,
         ),
         (
-            "an enqueue without its queue",
-            action("000b 0008 0001 0000"),
-            ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
-            "actions beyond the packet-out",
-            "01 0d 0000 00000007 ffffffff fffd 0010 0003 0008 00000000".into(),
-            ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
             "half a port",
             "01 06 0000 00000007 0000000000000001 00000000 01 000000 00000000 00000000
              0001 020000000001"
@@ -91,11 +81,6 @@ fn every_fault_has_its_answer() {
         (
             "a vendor's message without the vendor",
             "01 04 0000 00000007 0000".into(),
-            ErrorCode::BAD_REQUEST_LENGTH,
-        ),
-        (
-            "a property of Nicira's that is too short",
-            "01 04 0000 00000007 00002320 0000001e 0001 0003 00000000".into(),
             ErrorCode::BAD_REQUEST_LENGTH,
         ),
     ];

@@ -20,7 +20,6 @@ fn apply(actions: &str) -> String {
 
 #[test]
 fn every_fault_of_1_5_has_its_answer() {
-    let in_port = "0001 000c 80000004 00000001 00000000";
     let packet_out = |rest: &str| stamped(&hex(&format!("06 0d 0000 00000007 ffffffff {rest}")));
     let group_mod = |rest: &str| stamped(&hex(&format!("06 0f 0000 00000007 {rest}")));
     let multipart = |head: &str, rest: &str| stamped(&hex(&format!("{head} 0000 00000007 {rest}")));
@@ -40,11 +39,6 @@ fn every_fault_of_1_5_has_its_answer() {
             "a packet-out with an Ethernet type",
             packet_out("0000 0000 0001 0012 80000004 00000001 80000a02 0800 000000000000"),
             ErrorCode::BAD_REQUEST_PIPELINE_FIELDS,
-        ),
-        (
-            "actions beyond the packet-out",
-            packet_out(&format!("0008 0000 {in_port}")),
-            ErrorCode::BAD_ACTION_LENGTH,
         ),
         (
             "a packet-out in the form of 1.4",
@@ -67,29 +61,12 @@ fn every_fault_of_1_5_has_its_answer() {
             ErrorCode::BAD_REQUEST_LENGTH,
         ),
         (
-            "buckets beyond the group-mod",
-            group_mod("0000 00 00 00000004 0008 0000 ffffffff"),
-            ErrorCode::GROUP_MOD_BUCKET,
-        ),
-        (
-            "actions beyond the bucket",
-            group_mod("0000 00 00 00000004 0008 0000 ffffffff 0008 0008 00000000"),
-            ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
             "two weights of a bucket",
             group_mod(
                 "0000 01 00 00000004 0018 0000 ffffffff 0018 0000 00000000
                  0000 0008 0001 0000 0000 0008 0002 0000",
             ),
             ErrorCode::BAD_PROPERTY_DUPLICATE,
-        ),
-        (
-            "a weight without its padding",
-            group_mod(
-                "0000 01 00 00000004 0010 0000 ffffffff 0010 0000 00000000 0000 0006 0001 0000",
-            ),
-            ErrorCode::BAD_PROPERTY_LENGTH,
         ),
         (
             "a set-field with a mask where none can be",
@@ -112,19 +89,9 @@ fn every_fault_of_1_5_has_its_answer() {
             ErrorCode::BAD_ACTION_ARGUMENT,
         ),
         (
-            "a copy-field to nowhere",
-            flow_mod(6, &apply("001c 0010 0020 0000 0000 0000 80000606")),
-            ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
             "a meter that goes on",
             flow_mod(6, &apply("001d 0010 00000005 0000000000000000")),
             ErrorCode::BAD_ACTION_LENGTH,
-        ),
-        (
-            "a trigger without thresholds",
-            flow_mod(6, "0007 0008 00000001"),
-            ErrorCode::BAD_INSTRUCTION_LENGTH,
         ),
         (
             "a threshold of the wrong width",
@@ -157,12 +124,6 @@ fn every_fault_of_1_5_has_its_answer() {
                 "06 22 0000 00000007 00000009 0000 0001 05 0f 0010 00000007 0002 00 00 00000004",
             )),
             ErrorCode::BAD_REQUEST_VERSION,
-        ),
-        (
-            "a time without its padding",
-            stamped(&hex("06 21 0000 00000007 00000009 0004 0004
-                 0001 0014 00000000 0000000000000001 00000002 00000000")),
-            ErrorCode::BAD_PROPERTY_LENGTH,
         ),
         (
             "a port-desc request without a port",
