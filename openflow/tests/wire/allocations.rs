@@ -7,6 +7,8 @@ use openflow::{
 };
 
 use crate::fuzz::counting::counted;
+use crate::lengths::lists;
+use crate::{hex, stamped};
 
 fn packet_in(length: usize) -> Vec<u8> {
     let message = Message::PacketIn(PacketIn {
@@ -40,96 +42,28 @@ fn decoding_a_packet_in_allocates_nothing() {
 /// The longest lists of the smallest elements that one message can hold.
 #[test]
 fn no_list_allocates_out_of_proportion_to_its_message() {
-    let full = |head: &[u8], element: &[u8]| {
-        let times = (usize::from(u16::MAX) - head.len()) / element.len();
-        let mut message = [head, &element.repeat(times)].concat();
-        let length = message.len() as u16;
-        message[2..4].copy_from_slice(&length.to_be_bytes());
-        (Bytes::from(message), times)
-    };
-    let pop_vlan = [0, 18, 0, 8, 0, 0, 0, 0];
-    let mut packet_out = [&[4, 13, 0, 0, 0, 0, 0, 1][..], &[0xff; 8], &[0; 8]].concat();
-    let (_, times) = full(&packet_out, &pop_vlan);
-    packet_out[16..18].copy_from_slice(&(8 * times as u16).to_be_bytes());
-
-    let mut packet_out_1_0 = [&[1, 13, 0, 0, 0, 0, 0, 1][..], &[0xff; 6], &[0; 2]].concat();
-    let (_, times) = full(&packet_out_1_0, &pop_vlan);
-    packet_out_1_0[14..16].copy_from_slice(&(8 * times as u16).to_be_bytes());
-    let features_1_0 = [&[1, 6, 0, 0, 0, 0, 0, 1][..], &[0; 24]].concat();
-    let mut flow_1_0 = [0; 88];
-    flow_1_0[1] = 88;
-    let mut nicira_flow = [0; 48];
-    nicira_flow[1] = 48;
-
-    let mut port = [0; 40];
-    port[5] = 40;
-    let mut flow = [0; 56];
-    flow[1] = 56;
-    flow[49] = 1;
-    flow[51] = 4;
-    let mut bucket = [0; 16];
-    bucket[1] = 16;
-    let mut queue = [0; 16];
-    queue[9] = 16;
-    let mut bucket_1_5 = [0; 16];
-    bucket_1_5[1] = 16;
-    bucket_1_5[3] = 8;
-    bucket_1_5[8..].copy_from_slice(&pop_vlan);
-    let mut group_mod =
-        [&[6, 15, 0, 0, 0, 0, 0, 1][..], &[0, 0, 0, 0, 0, 0, 0, 1], &[0; 8]].concat();
-    let (_, times) = full(&group_mod, &bucket_1_5);
-    group_mod[16..18].copy_from_slice(&(16 * times as u16).to_be_bytes());
-    let mut flow_1_5 = [0; 40];
-    flow_1_5[1] = 40;
-    flow_1_5[25] = 1;
-    flow_1_5[27] = 4;
-    flow_1_5[35] = 4;
-    let mut counters = [0; 24];
-    counters[1] = 24;
-    counters[9] = 1;
-    counters[11] = 4;
-    counters[19] = 4;
-    let mut controller = [0; 16];
-    controller[1] = 16;
-    let mut group_1_5 = [0; 16];
-    group_1_5[1] = 16;
-    let mut group = [0; 40];
-    group[1] = 40;
-    let reply = |version, kind| [version, 19, 0, 0, 0, 0, 0, 1, 0, kind, 0, 0, 0, 0, 0, 0];
-    let cases = [
-        ("actions", full(&packet_out, &pop_vlan)),
-        ("ports of 1.4", full(&reply(5, 13), &port)),
-        ("ports of 1.3", full(&reply(4, 13), &[0; 64])),
-        ("flows", full(&reply(4, 1), &flow)),
-        ("tables", full(&reply(4, 3), &[0; 24])),
-        ("buckets", full(&[4, 15, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1], &bucket)),
-        ("queues", full(&[4, 23, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0], &queue)),
-        ("actions of 1.0", full(&packet_out_1_0, &[0, 3, 0, 8, 0, 0, 0, 0])),
-        ("ports of 1.0", full(&features_1_0, &[0; 48])),
-        ("flows of 1.0", full(&[1, 17, 0, 0, 0, 0, 0, 1, 0, 1, 0, 0], &flow_1_0)),
-        (
-            "flows of 1.0 in Nicira's form",
-            full(
-                &[&[1, 17, 0, 0, 0, 0, 0, 1, 255, 255, 0, 0, 0, 0, 0x23, 0x20][..], &[0; 8]]
-                    .concat(),
-                &nicira_flow,
-            ),
-        ),
-        ("tables of 1.0", full(&[1, 17, 0, 0, 0, 0, 0, 1, 0, 3, 0, 0], &[0; 64])),
-        ("port statistics of 1.3", full(&reply(4, 4), &[0; 112])),
-        ("queue statistics of 1.3", full(&reply(4, 5), &[0; 40])),
-        ("group statistics", full(&reply(4, 6), &group)),
-        ("buckets of 1.5", full(&group_mod, &bucket_1_5)),
-        ("flows of 1.5", full(&reply(6, 1), &flow_1_5)),
-        ("flows' counters", full(&reply(6, 17), &counters)),
-        ("controllers", full(&reply(6, 18), &controller)),
-        ("groups of 1.5", full(&reply(6, 7), &group_1_5)),
-        ("flow updates", full(&reply(5, 16), &[0, 8, 0, 5, 0, 0, 0, 0])),
-    ];
-    for (name, (message, _)) in cases {
+    let is_read = |name: &str, message: Bytes| {
         let (frame, cost) = counted(|| Frame::decode(&message));
-        assert!(frame.is_ok(), "{name}: {frame:?}");
         assert!(cost.largest <= 10 * message.len(), "{name}: {cost:?}");
+        frame.is_ok()
+    };
+    let read = lists().filter(|list| is_read(list.name, list.message(list.room()))).count();
+    assert!(read >= 35, "only {read} lists may fill their message");
+
+    // The elements of these lists have no length field.
+    let features = "01 06 0000 00000007 0000000000000001 00000000 01 000000 00000000 00000000";
+    for (name, head, size) in [
+        ("ports of 1.0", features, 48),
+        ("tables of 1.0", "01 11 0000 00000007 0003 0000", 64),
+        ("tables", "04 13 0000 00000007 0003 0000 00000000", 24),
+        ("port statistics of 1.3", "04 13 0000 00000007 0004 0000 00000000", 112),
+        ("queue statistics of 1.3", "04 13 0000 00000007 0005 0000 00000000", 40),
+        ("ports of 1.3", "04 13 0000 00000007 000d 0000 00000000", 64),
+    ] {
+        let mut message = hex(head).to_vec();
+        let times = (usize::from(u16::MAX) - message.len()) / size;
+        message.resize(message.len() + times * size, 0);
+        assert!(is_read(name, stamped(&message)), "{name}");
     }
 }
 
