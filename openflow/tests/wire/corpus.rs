@@ -11,6 +11,7 @@ use openflow::{Frame, Version};
 
 use crate::fuzz::{channel, decode, framing, ofctl, roundtrip};
 use crate::seeds::seeds;
+use crate::to_hex;
 use crate::vectors::vectors;
 
 /// A check of bytes, by its name.
@@ -43,6 +44,21 @@ fn no_vector_and_no_seed_does_harm() {
     }
     for (target, name, input) in seeds() {
         check_all(&format!("{target} {name}"), &input);
+    }
+}
+
+/// Close enough to valid to get deep into the codecs.
+#[test]
+fn no_vector_with_a_changed_byte_does_harm() {
+    for vector in vectors() {
+        for at in 0..vector.bytes.len() {
+            for bits in [0x01, 0xff] {
+                let mut message = vector.bytes.to_vec();
+                message[at] ^= bits;
+                let checked = catch_unwind(|| (decode(&message), roundtrip(&message)));
+                assert!(checked.is_ok(), "{}", to_hex(&message));
+            }
+        }
     }
 }
 

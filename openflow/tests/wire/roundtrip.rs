@@ -1,4 +1,4 @@
-//! Whatever can be said can be read back, and whatever is read can be said again.
+//! Whatever can be said can be read back. That whatever is read can be said again is in `corpus`.
 
 mod commands;
 mod multipart;
@@ -19,7 +19,6 @@ use openflow::{
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use crate::vectors::vectors;
 use crate::{encoded, hex, stamped, to_hex};
 
 mod nicira;
@@ -29,43 +28,6 @@ proptest! {
     #[test]
     fn what_is_said_is_read_back(frame in frame()) {
         prop_assert_eq!(Frame::decode(&encoded(&frame).into()), Ok(frame));
-    }
-
-    /// Vectors with a few bytes changed: close enough to valid to get deep into the codecs.
-    #[test]
-    fn what_is_read_can_be_said_again(
-        vector in proptest::sample::select(vectors()),
-        changes in vec((any::<prop::sample::Index>(), any::<u8>()), 0..4),
-    ) {
-        let mut message = vector.bytes.to_vec();
-        for (at, byte) in changes {
-            let at = at.index(message.len());
-            message[at] = byte;
-        }
-        let message = stamped(&message);
-        if let Ok(frame) = Frame::decode(&message) {
-            let again = encoded(&frame);
-            // Padding may have been dirty, and a body in a version of old is not kept.
-            if message[0] >= Version::V1_3.wire() {
-                prop_assert_eq!(again.len(), message.len());
-            }
-            prop_assert_eq!(Frame::decode(&again.into()), Ok(frame));
-        }
-    }
-
-    #[test]
-    fn any_bytes_are_read_or_refused(
-        kind in 0..37_u8,
-        version in proptest::sample::select(Version::ALL.map(Version::wire).to_vec()),
-        body in vec(any::<u8>(), 0..200),
-    ) {
-        let message = stamped(&[&[version, kind, 0, 0, 0, 0, 0, 7], &body[..]].concat());
-        match Frame::decode(&message) {
-            // The body of a hello means nothing in a version of old.
-            Ok(Frame { version: Version::V1_0, message: Message::Hello(_), .. }) => {}
-            Ok(frame) => prop_assert_eq!(encoded(&frame).len(), message.len()),
-            Err(refusal) => prop_assert_eq!(refusal.xid, Xid(7)),
-        }
     }
 }
 
