@@ -1,7 +1,6 @@
 //! Against another implementation: what Open vSwitch says, and what it makes of what we say.
 
 mod commands;
-mod multipart;
 #[path = "../interop/ovs_ofctl/switch.rs"]
 mod switch;
 mod version_1_0;
@@ -10,9 +9,9 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use openflow::{
-    Action, CopyField, ErrorCode, ErrorMessage, FlowMod, FlowModCommand, FlowModFlags, FlowRemoved,
-    FlowRemovedReason, Frame, Hello, Instruction, MacAddr, Match, Message, MeterId, PacketOut,
-    PortNo, StatsField, TableId, Version, Xid, key, nxm,
+    Action, Bucket, BucketId, CopyField, ErrorCode, ErrorMessage, FlowMod, FlowModCommand,
+    FlowModFlags, Frame, GroupDesc, GroupId, GroupMod, GroupType, Instruction, MacAddr, Match,
+    Message, MeterId, MultipartReply, MultipartReplyBody, PortNo, TableId, Version, Xid, key, nxm,
 };
 
 use crate::vectors::ofp_print;
@@ -41,99 +40,50 @@ fn what_a_switch_said_is_read_and_written_again() {
 #[test]
 #[ignore = "test-all: needs Open vSwitch"]
 fn a_switch_reads_what_we_say_as_we_mean_it() {
-    let sayings = sayings().into_iter().chain(commands::sayings()).chain(multipart::sayings());
-    let sayings = sayings.chain(version_1_0::sayings());
-    for (version, message, text) in sayings {
+    for (version, message, text) in sayings().into_iter().chain(version_1_0::sayings()) {
         let bytes = encoded(&Frame { version, xid: Xid(7), message });
         assert_eq!(ofp_print(&bytes).trim(), text);
     }
 }
 
-/// Messages that are no byte vectors, and how `ovs-ofctl ofp-print` of Open vSwitch prints them.
+/// What neither a byte vector nor os-ken says in a form that a judge reads, and how `ovs-ofctl ofp-print` of
+/// Open vSwitch prints it.
 fn sayings() -> Vec<(Version, Message, &'static str)> {
-    let address = MacAddr([2, 0, 0, 0, 0, 1]);
-    let web = Match::any()
-        .with(key::IN_PORT, PortNo(1))
-        .with_masked(key::ETH_DST, address, MacAddr([0xff, 0xff, 0xff, 0, 0, 0]))
-        .with(key::ETH_TYPE, 0x0800)
-        .with(key::IP_PROTO, 6)
-        .with_masked(key::IPV4_SRC, [10, 0, 0, 0].into(), [255, 0, 0, 0].into())
-        .with(key::TCP_DST, 80);
-    let tagged = vec![
-        Action::set_field(key::ETH_SRC, address),
-        Action::PushVlan(0x8100),
-        Action::set_field(key::VLAN_VID, key::VLAN_PRESENT | 5),
-        Action::Output { port: PortNo::CONTROLLER, max_len: 128 },
-        Action::output(PortNo(2)),
-    ];
-    let v6 = Match::any()
-        .with(key::ETH_TYPE, 0x86dd)
-        .with(key::IPV6_DST, "2001:db8::1".parse().unwrap());
-    let arp = Match::any().with(key::ETH_TYPE, 0x0806).with(key::ARP_TPA, [10, 0, 0, 2].into());
+    let spare = Bucket::new(vec![Action::output(PortNo(2))]).with_watch_port(PortNo(2));
+    let chained =
+        Bucket { watch_group: GroupId(7), ..Bucket::new(vec![Action::Group(GroupId(7))]) };
+    let described = MultipartReplyBody::GroupDesc(vec![GroupDesc {
+        kind: GroupType::FastFailover,
+        group_id: GroupId(9),
+        buckets: vec![spare.clone().with_weight(1)],
+        properties: vec![],
+    }]);
     vec![
-        (V1_5, Message::Hello(Hello::offering(&Version::ALL).unwrap()), {
-            "OFPT_HELLO (OF1.5) (xid=0x7):\n version bitmap: 0x01, 0x04, 0x05, 0x06"
-        }),
-        (
-            V1_3,
-            Message::FlowMod(
-                FlowMod::add()
-                    .with_priority(10)
-                    .with_cookie(0x12)
-                    .with_idle_timeout(60)
-                    .with_flags(FlowModFlags::SEND_FLOW_REM)
-                    .with_match(web)
-                    .with_actions(tagged),
-            ),
-            "OFPT_FLOW_MOD (OF1.3) (xid=0x7): ADD priority=10,tcp,in_port=1,\
-             dl_dst=02:00:00:00:00:00/ff:ff:ff:00:00:00,nw_src=10.0.0.0/8,tp_dst=80 cookie:0x12 \
-             idle:60 send_flow_rem actions=set_field:02:00:00:00:00:01->eth_src,push_vlan:0x8100,\
-             set_field:4101->vlan_vid,CONTROLLER:128,output:2",
-        ),
-        (
-            V1_4,
-            Message::FlowMod(
-                FlowMod { importance: 5, ..FlowMod::add() }.with_match(v6).with_instructions(vec![
-                    Instruction::Meter(MeterId(3)),
-                    Instruction::apply_actions([Action::DecNwTtl]),
-                    Instruction::ClearActions,
-                    Instruction::write_actions([Action::output(PortNo::FLOOD)]),
-                    Instruction::WriteMetadata { metadata: 1, mask: 0xff },
-                    Instruction::GotoTable(TableId(3)),
-                ]),
-            ),
-            "OFPT_FLOW_MOD (OF1.4) (xid=0x7): ADD priority=0,ipv6,ipv6_dst=2001:db8::1 importance:5 \
-             actions=meter:3,dec_ttl,clear_actions,write_actions(FLOOD),write_metadata:0x1/0xff,\
-             goto_table:3",
-        ),
-        (
-            V1_3,
-            Message::FlowMod(FlowMod::delete().with_match(arp).with_cookie_filter(0x10, 0xf0)),
-            "OFPT_FLOW_MOD (OF1.3) (xid=0x7): DEL table:255 priority=0,arp,arp_tpa=10.0.0.2 \
-             cookie:0x10/0xf0 actions=drop",
-        ),
-        (
-            V1_3,
-            Message::PacketOut(PacketOut::new(vec![Action::output(PortNo::TABLE)], Bytes::new())),
-            "OFPT_PACKET_OUT (OF1.3) (xid=0x7): in_port=CONTROLLER actions=TABLE data_len=0",
-        ),
         (
             V1_5,
-            Message::PacketOut(PacketOut {
-                in_port: PortNo(3),
-                fields: Match::any().with(key::METADATA, 9),
-                ..PacketOut::new(vec![Action::output(PortNo::TABLE)], Bytes::new())
-            }),
-            "OFPT_PACKET_OUT (OF1.5) (xid=0x7): metadata=0x9,in_port=3 actions=TABLE data_len=0",
+            Message::GroupMod(GroupMod::insert(
+                GroupType::FastFailover,
+                GroupId(5),
+                BucketId(3),
+                vec![spare.with_id(BucketId(4)), chained.with_id(BucketId(9))],
+            )),
+            "OFPT_GROUP_MOD (OF1.5) (xid=0x7):\n \
+             INSERT_BUCKET command_bucket_id:3,group_id=5,\
+             bucket=bucket_id:4,watch_port:2,actions=output:2,\
+             bucket=bucket_id:9,watch_group:7,actions=group:7",
         ),
+        (V1_5, Message::MultipartReply(MultipartReply::new(described.clone())), {
+            "OFPST_GROUP_DESC reply (OF1.5) (xid=0x7):\n \
+             group_id=9,type=ff,bucket=bucket_id:0,weight:1,watch_port:2,actions=output:2"
+        }),
+        (V1_4, Message::MultipartReply(MultipartReply::new(described)), {
+            "OFPST_GROUP_DESC reply (OF1.4) (xid=0x7):\n \
+             group_id=9,type=ff,bucket=weight:1,watch_port:2,actions=output:2"
+        }),
         (V1_5, Message::FlowMod(newest_flow()), {
             "OFPT_FLOW_MOD (OF1.5) (xid=0x7): ADD table:2 priority=0,tcp,tcp_flags=syn \
              actions=meter:3,set_field:02:00:00:00:00:00/ff:00:00:00:00:00->eth_dst,\
              move:NXM_OF_ETH_DST[0..31]->NXM_NX_XXREG0[0..31],meter:5,goto_table:3"
-        }),
-        (V1_5, removed_flow(), {
-            "OFPT_FLOW_REMOVED (OF1.5) (xid=0x7): priority=7,metadata=0x9 reason=delete \
-             table_id=1 cookie:0x1234 duration1.000000002s idle60 pkts5 bytes200"
         }),
         (
             V1_3,
@@ -164,23 +114,6 @@ fn newest_flow() -> FlowMod {
             Instruction::GotoTable(TableId(3)),
         ],
     )
-}
-
-fn removed_flow() -> Message {
-    Message::FlowRemoved(FlowRemoved {
-        cookie: 0x1234,
-        priority: 7,
-        reason: FlowRemovedReason::DELETE,
-        table_id: TableId(1),
-        duration_sec: 1,
-        duration_nsec: 2,
-        idle_timeout: 60,
-        hard_timeout: 0,
-        packet_count: 5,
-        byte_count: 200,
-        fields: Match::any().with(key::METADATA, 9),
-        other_stats: vec![StatsField::IdleTime { sec: 3, nsec: 4 }],
-    })
 }
 
 /// `ovs-ofctl` takes us for a switch and installs flows.

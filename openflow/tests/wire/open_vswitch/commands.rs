@@ -1,44 +1,13 @@
-//! Changes to groups and tables, and bundles.
+//! Changes to groups, and bundles.
 
 use openflow::{
-    Action, Bucket, BucketId, BundleAdd, BundleControlType, GroupId, GroupMod, GroupType, Message,
-    PortNo, TableConfig, TableId, TableMod, TableProperty, Version,
+    Action, Bucket, BundleAdd, BundleControlType, GroupId, GroupMod, GroupType, Message, PortNo,
+    Version,
 };
 
 use super::said_by;
 
 use Version::{V1_3, V1_4, V1_5};
-
-/// Messages, and how `ovs-ofctl ofp-print` of Open vSwitch prints them.
-pub(super) fn sayings() -> Vec<(Version, Message, &'static str)> {
-    let spare = Bucket::new(vec![Action::output(PortNo(2))]).with_watch_port(PortNo(2));
-    let chained =
-        Bucket { watch_group: GroupId(7), ..Bucket::new(vec![Action::Group(GroupId(7))]) };
-    let table_mod = TableMod {
-        table_id: TableId(2),
-        config: TableConfig::VACANCY_EVENTS,
-        // Open vSwitch 3.1 takes the flags of an eviction for whether there is any.
-        properties: vec![TableProperty::Vacancy { down: 20, up: 80, vacancy: 0 }],
-    };
-    vec![
-        (
-            V1_5,
-            Message::GroupMod(GroupMod::insert(
-                GroupType::FastFailover,
-                GroupId(5),
-                BucketId(3),
-                vec![spare.with_id(BucketId(4)), chained.with_id(BucketId(9))],
-            )),
-            "OFPT_GROUP_MOD (OF1.5) (xid=0x7):\n \
-             INSERT_BUCKET command_bucket_id:3,group_id=5,\
-             bucket=bucket_id:4,watch_port:2,actions=output:2,\
-             bucket=bucket_id:9,watch_group:7,actions=group:7",
-        ),
-        (V1_4, Message::TableMod(table_mod), {
-            "OFPT_TABLE_MOD (OF1.4) (xid=0x7): table_id=2, eviction=off, vacancy=on vacancy:20,80"
-        }),
-    ]
-}
 
 /// `ovs-ofctl` takes us for a switch and adds groups, and flows in a bundle.
 #[test]

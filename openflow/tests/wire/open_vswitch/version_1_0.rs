@@ -3,10 +3,8 @@
 
 use bytes::Bytes;
 use openflow::{
-    Action, Capabilities, Dpid, ErrorCode, ErrorMessage, EthernetPort, Features, FlowMod,
-    FlowModCommand, FlowModFlags, FlowStatsRequest, GroupId, Instruction, MacAddr, Match, Message,
-    MultipartRequest, MultipartRequestBody, NiciraMessage, PacketOut, Port, PortConfig, PortNo,
-    PortProperty, PortState, QueueId, TP_SRC, TableId, Text, Version, key,
+    Action, ErrorCode, ErrorMessage, FlowMod, FlowModCommand, GroupId, Instruction, MacAddr, Match,
+    Message, NiciraMessage, PacketOut, PortNo, QueueId, TP_SRC, TableId, Version, key,
 };
 
 use super::{flow_mod, said_by};
@@ -15,29 +13,7 @@ use crate::vectors::{nicira_flows, ofp_print};
 use Version::V1_0;
 
 pub(super) fn sayings() -> Vec<(Version, Message, &'static str)> {
-    let all = flows().into_iter().chain(others());
-    all.map(|(message, text)| (V1_0, message, text)).collect()
-}
-
-fn flows() -> Vec<(Message, &'static str)> {
     let flow = |fields| FlowMod::add().with_match(fields);
-    let web = Match::any()
-        .with(key::IN_PORT, PortNo(1))
-        .with(key::ETH_DST, MacAddr([2, 0, 0, 0, 0, 1]))
-        .with(key::ETH_SRC, MacAddr([2, 0, 0, 0, 0, 2]))
-        .with(key::ETH_TYPE, 0x0800)
-        .with(key::VLAN_VID, key::VLAN_PRESENT | 5)
-        .with(key::IP_DSCP, 8)
-        .with(key::IP_PROTO, 6)
-        .with_masked(key::IPV4_SRC, [10, 0, 0, 0].into(), [255, 255, 255, 0].into())
-        .with(key::IPV4_DST, [10, 0, 0, 2].into())
-        .with(key::TCP_DST, 80);
-    let web = flow(web)
-        .with_priority(10)
-        .with_cookie(0x1234)
-        .with_idle_timeout(60)
-        .with_flags(FlowModFlags::SEND_FLOW_REM)
-        .with_actions(vec![Action::output(PortNo(2)), Action::PopVlan]);
     let arp = Match::any().with(key::ETH_TYPE, 0x0806).with(key::ARP_OP, 1).with_masked(
         key::ARP_SPA,
         [10, 0, 0, 0].into(),
@@ -51,13 +27,7 @@ fn flows() -> Vec<(Message, &'static str)> {
     let tagged = Match::any()
         .with_masked(key::VLAN_VID, key::VLAN_PRESENT, key::VLAN_PRESENT)
         .with(key::VLAN_PCP, 3);
-    vec![
-        (
-            Message::FlowMod(web),
-            "OFPT_FLOW_MOD (xid=0x7): ADD priority=10,tcp,in_port=1,dl_vlan=5,\
-             dl_src=02:00:00:00:00:02,dl_dst=02:00:00:00:00:01,nw_src=10.0.0.0/24,nw_dst=10.0.0.2,\
-             nw_tos=32,tp_dst=80 cookie:0x1234 idle:60 send_flow_rem actions=output:2,strip_vlan",
-        ),
+    let all = [
         (Message::FlowMod(flow(arp).with_actions(vec![Action::output(PortNo::FLOOD)])), {
             "OFPT_FLOW_MOD (xid=0x7): ADD priority=0,arp,arp_spa=10.0.0.0/8,arp_op=1 actions=FLOOD"
         }),
@@ -69,9 +39,6 @@ fn flows() -> Vec<(Message, &'static str)> {
         }),
         (Message::FlowMod(flow(tagged)), {
             "OFPT_FLOW_MOD (xid=0x7): ADD priority=0,dl_vlan_pcp=3 actions=drop"
-        }),
-        (Message::FlowMod(FlowMod { out_port: PortNo(2), ..FlowMod::delete() }), {
-            "OFPT_FLOW_MOD (xid=0x7): DEL priority=0 out_port:2 actions=drop"
         }),
         (
             Message::PacketOut(PacketOut::new(
@@ -97,47 +64,6 @@ fn flows() -> Vec<(Message, &'static str)> {
              mod_nw_dst:10.0.0.2,set_queue:4,dec_ttl,push_mpls:0x8847,set_mpls_ttl(64),\
              dec_mpls_ttl,pop_mpls:0x0800 data_len=0",
         ),
-    ]
-}
-
-fn others() -> Vec<(Message, &'static str)> {
-    let port = Port {
-        port_no: PortNo(2),
-        hw_addr: MacAddr([2, 0, 0, 0, 0, 1]),
-        name: Text::from("p2"),
-        config: PortConfig::PORT_DOWN | PortConfig::NO_FLOOD,
-        state: PortState::STP_BLOCK,
-        properties: vec![PortProperty::Ethernet(EthernetPort {
-            curr: 0x8040,
-            advertised: 0x0800,
-            supported: 0xf800,
-            ..EthernetPort::default()
-        })],
-    };
-    let features = Features {
-        dpid: Dpid(0xab),
-        n_buffers: 256,
-        n_tables: 1,
-        auxiliary_id: 0,
-        capabilities: Capabilities::STP | Capabilities::ARP_MATCH_IP,
-        actions: 0b11,
-        ports: vec![port],
-    };
-    let flows = FlowStatsRequest { table_id: TableId(3), ..FlowStatsRequest::all() };
-    vec![
-        (
-            Message::FeaturesReply(features),
-            "OFPT_FEATURES_REPLY (xid=0x7): dpid:00000000000000ab\nn_tables:1, n_buffers:256\n\
-             capabilities: STP ARP_MATCH_IP\nactions: output set_vlan_vid\n 2(p2): \
-             addr:02:00:00:00:00:01\n     config:     PORT_DOWN NO_FLOOD\n     \
-             state:      STP_BLOCK\n     current:    10GB-FD AUTO_PAUSE_ASYM\n     \
-             advertised: COPPER\n     supported:  COPPER FIBER AUTO_NEG AUTO_PAUSE AUTO_PAUSE_ASYM\n     \
-             speed: 10000 Mbps now, 0 Mbps max",
-        ),
-        (
-            Message::MultipartRequest(MultipartRequest::new(MultipartRequestBody::Flow(flows))),
-            "OFPST_FLOW request (xid=0x7): table=3",
-        ),
         (
             Message::Error(ErrorMessage {
                 code: ErrorCode::FLOW_MOD_EMERGENCY_TIMEOUT,
@@ -147,7 +73,8 @@ fn others() -> Vec<(Message, &'static str)> {
              ***decode error: OFPBRC_BAD_LEN***\n\
              00000000  01 0e 00 08 00 00 00 07-                        |........        |",
         ),
-    ]
+    ];
+    all.map(|(message, text)| (V1_0, message, text)).into()
 }
 
 /// The byte vectors of what OpenFlow 1.0 has by Nicira alone, and how `ovs-ofctl ofp-print` begins to print

@@ -48,17 +48,23 @@ pub(super) fn vectors() -> Vec<Vector> {
         .may_end([64]),
         vector(
             V1_4,
-            "05 0e 0058 00000007                  # flow-mod
+            "05 0e 0048 00000007                  # flow-mod
              0000000000001234 0000000000000000
              00 00 003c 0000 000a
              ffffffff ffffffff ffffffff
              0001 0005                           # importance 5
              0001 000c 80000004 00000001 00000000
-             0004 0018 00000000
-               0000 0010 00000002 ffff 000000000000",
-            Message::FlowMod(FlowMod { importance: 5, ..flow }),
+             0006 0008 00000003                  # meter 3",
+            Message::FlowMod(
+                FlowMod { importance: 5, ..flow }
+                    .with_instructions(vec![Instruction::Meter(MeterId(3))]),
+            ),
         )
-        .may_end([64]),
+        .may_end([64])
+        .printed(
+            "OFPT_FLOW_MOD (OF1.4) (xid=0x7): ADD priority=10,in_port=1 cookie:0x1234 idle:60 \
+             importance:5 send_flow_rem actions=meter:3",
+        ),
         vector(
             V1_3,
             "04 0e 0038 00000007                  # flow-mod

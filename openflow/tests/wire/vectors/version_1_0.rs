@@ -123,7 +123,18 @@ fn configuration() -> Vec<Vector> {
                 ports: vec![port(), local()],
             }),
         )
-        .may_end([32, 80]),
+        .may_end([32, 80])
+        .printed(
+            "OFPT_FEATURES_REPLY (xid=0x7): dpid:00000000000000ab\nn_tables:254, \
+             n_buffers:256\ncapabilities: FLOW_STATS TABLE_STATS PORT_STATS STP \
+             ARP_MATCH_IP\nactions: output enqueue set_vlan_vid set_vlan_pcp strip_vlan \
+             mod_dl_src mod_dl_dst mod_nw_src mod_nw_dst mod_nw_tos mod_tp_src mod_tp_dst\n \
+             2(p2): addr:02:00:00:00:00:01\n     config:     PORT_DOWN NO_FLOOD\n     state:      \
+             STP_FORWARDLINK_DOWN\n     current:    10GB-FD AUTO_PAUSE_ASYM\n     advertised: \
+             COPPER\n     supported:  COPPER FIBER AUTO_NEG AUTO_PAUSE AUTO_PAUSE_ASYM\n     \
+             speed: 10000 Mbps now, 0 Mbps max\n LOCAL(br0): addr:02:00:00:00:00:02\n     \
+             config:     0\n     state:      0\n     speed: 0 Mbps now, 0 Mbps max",
+        ),
         vector(V1_0, "01 07 0008 00000007   # get config", Message::GetConfigRequest),
         vector(
             V1_0,
@@ -329,6 +340,11 @@ fn requests() -> Vec<Vector> {
         request(
             &format!("01 10 0038 00000007 0002 0000 {TCP} 03 00 0002   # aggregate request"),
             MultipartRequestBody::Aggregate(to_port),
+        )
+        .printed(
+            "OFPST_AGGREGATE request (xid=0x7): table=3 out_port=2 tcp,in_port=1,dl_vlan=5,\
+             dl_src=02:00:00:00:00:02,dl_dst=02:00:00:00:00:01,nw_src=10.0.0.0/24,\
+             nw_dst=10.0.0.2/31,nw_tos=32,tp_src=1000,tp_dst=80",
         ),
         request("01 10 000c 00000007 0003 0000   # table request", MultipartRequestBody::Table),
         request(

@@ -35,6 +35,7 @@ fn hello() -> Vector {
         }),
     )
     .may_end([8])
+    .printed("OFPT_HELLO (OF1.5) (xid=0x7):\n version bitmap: 0x04, 0x05, 0x06")
 }
 
 fn controllers() -> Vec<Vector> {
@@ -121,7 +122,12 @@ fn packet_outs() -> Vec<Vector> {
                 ..PacketOut::new(flood, packet)
             }),
         )
-        .may_end([64, 65]),
+        .may_end([64, 65])
+        .printed(
+            "OFPT_PACKET_OUT (OF1.5) (xid=0x7): packet_type=(1,0x800),metadata=0x9,in_port=3 \
+             actions=FLOOD data_len=2\npacket_type=(1,0x800),nw_src=0.0.0.0,nw_dst=0.0.0.0,\
+             nw_proto=0,nw_tos=0,nw_ecn=0,nw_ttl=0,nw_frag=no",
+        ),
     ]
 }
 
