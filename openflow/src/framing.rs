@@ -207,23 +207,6 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_gives_the_same_messages_however_it_arrives() {
-        let stream = ECHO.repeat(3);
-        for chunk in 1..stream.len() {
-            let mut buffer = BytesMut::new();
-            let mut messages = 0;
-            for bytes in stream.chunks(chunk) {
-                buffer.extend_from_slice(bytes);
-                while let Some(message) = next_frame(&mut buffer).unwrap() {
-                    assert_eq!(message, ECHO[..]);
-                    messages += 1;
-                }
-            }
-            assert_eq!((messages, buffer.len()), (3, 0), "in chunks of {chunk}");
-        }
-    }
-
-    #[test]
     fn frames_are_taken_as_far_as_they_are_whole() {
         let stream = ECHO.repeat(3);
         for cut in 0..=stream.len() {

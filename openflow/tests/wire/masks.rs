@@ -22,6 +22,9 @@ fn every_field_with_a_mask_is_read_and_written_again() {
                 },
                 other => panic!("{flow}: {other:?}"),
             };
+            if flow.contains("tp_src=0x1000/0xf000") {
+                assert_eq!(fields.to_string().matches("=0x1000/0xf000").count(), 2, "{fields}");
+            }
             masked.extend(fields.fields().iter().filter(|it| it.has_mask()).map(|it| it.id()));
         }
     }

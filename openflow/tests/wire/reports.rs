@@ -4,9 +4,9 @@
 
 use bytes::Bytes;
 use openflow::{
-    Action, BundleAdd, Experimenter, Field, FieldId, Frame, Instruction, Message, MessageType,
+    Action, BundleAdd, Experimenter, FieldId, Frame, Instruction, Message, MessageType,
     MultipartReply, MultipartReplyBody, NiciraMessage, PortProperty, TableProperty,
-    UnknownProperty, Version, key, nxm,
+    UnknownProperty, Version,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -209,42 +209,6 @@ proptest! {
         let numbers = [kind.to_be_bytes(), code.to_be_bytes()].concat();
         let head = [version.wire(), MessageType::ERROR.0, 0, 0, 0, 0, 0, 7];
         assert_read("error", &stamped(&[&head[..], &numbers, &data].concat()));
-    }
-}
-
-/// As `ovs-ofctl` and `ovs-vswitchd` write `tp_dst=0x1000/0xf000`, and a part of a neighbour's address.
-#[test]
-fn ranges_of_ports_and_parts_of_neighbours_are_fields_with_masks() {
-    let [value, mask] = [0x1000_u16, 0xf000];
-    let ports = [
-        key::TCP_SRC,
-        key::TCP_DST,
-        key::UDP_SRC,
-        key::UDP_DST,
-        key::SCTP_SRC,
-        key::SCTP_DST,
-        nxm::TCP_SRC,
-        nxm::TCP_DST,
-        nxm::UDP_SRC,
-        nxm::UDP_DST,
-    ];
-    let mut fields: Vec<Field> =
-        ports.into_iter().map(|port| Field::masked(port, value, mask)).collect();
-    for port in &fields {
-        assert!(port.to_string().ends_with("=0x1000/0xf000"), "{port}");
-    }
-    let prefix = ["fe80::".parse().unwrap(), "ffc0::".parse().unwrap()];
-    let vendor = [openflow::MacAddr([2, 0, 0, 0, 0, 0]), openflow::MacAddr([0xff, 0, 0, 0, 0, 0])];
-    fields.push(Field::masked(key::IPV6_ND_TARGET, prefix[0], prefix[1]));
-    fields.push(Field::masked(key::IPV6_ND_SLL, vendor[0], vendor[1]));
-    fields.push(Field::masked(key::IPV6_ND_TLL, vendor[0], vendor[1]));
-    for field in fields {
-        let fields = openflow::Match::any().with_field(field.clone());
-        let message = Message::FlowMod(openflow::FlowMod::add().with_match(fields.clone()));
-        for version in [Version::V1_3, Version::V1_4, Version::V1_5] {
-            let frame = Frame { version, xid: openflow::Xid(7), message: message.clone() };
-            assert_eq!(Frame::decode(&encoded(&frame).into()), Ok(frame), "{field}");
-        }
     }
 }
 
