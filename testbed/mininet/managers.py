@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Baton as the OVSDB manager of Open vSwitch: the lists follow the nodes, and no flow or frame is lost.
 
-sudo python3 testbed/mininet/managers.py [plain|tls|minority|certificates|secured|outage]
+sudo python3 testbed/mininet/managers.py [tls|minority|lost_disk|certificates|secured|outage]
 """
 
 import json
 import re
+import shutil
 import subprocess
 from contextlib import contextmanager
 from pathlib import Path
@@ -40,8 +41,8 @@ MAX_REPEATED = 32
 class Pool(Cluster):
     """Three nodes with the documented section, and room for more."""
 
-    def __init__(self, tls=False, extra=""):
-        super().__init__(3, LONG_LEASES + REACTIVE + extra, tls, room=MAX_NODES)
+    def __init__(self, tls=False):
+        super().__init__(3, LONG_LEASES + REACTIVE, tls, room=MAX_NODES)
         self.scheme, self.members = "ssl" if tls else "tcp", {1, 2, 3}
         self.ports[0]["openflow"] = 6653
 
@@ -93,6 +94,15 @@ class Pool(Cluster):
         return json.loads(subprocess.run(command, env=env, capture_output=True, check=False).stdout.splitlines()[0])
 
 
+class NamedPool(Pool):
+    """Nodes with names, whose numbers Baton chooses."""
+
+    def configuration(self, node, place):
+        seeds = [f"127.0.0.1:{ports['peer']}" for ports in self.ports[:3]]
+        text = super().configuration(node, place).replace(f"id = {node}", f'name = "n{node}"')
+        return re.sub("members = .*", f"seeds = {seeds}\nfounders = 3", text)
+
+
 def network(pool, topo):
     net = Net(topo, wait_for_hosts=False)
     net.cluster = net.controllers[0].cluster = pool
@@ -115,8 +125,10 @@ def listed(what, *bridge):
     return sorted(target for uuid, target in (line.split(",") for line in table) if uuid in rows)
 
 
-def follow(tls):
-    pool = Pool(tls)
+# scenario(short, waits)
+def try_tls():
+    """The lists follow nodes that join, fail and leave, under traffic."""
+    pool = Pool(tls=True)
     with network(pool, Line(2)) as net:
         add_bridge("other", f"{9:016x}")
         vsctl("set-controller", "other", FOREIGN, "--", "del-fail-mode", "other", "--", "del-fail-mode", "s1")
@@ -177,16 +189,6 @@ def check_doctor(pool):
 
 
 # scenario(long, waits)
-def try_plain():
-    return follow(tls=False)
-
-
-# scenario(short, waits)
-def try_tls():
-    return follow(tls=True)
-
-
-# scenario(long, waits)
 def try_outage() -> None:
     """A managed bridge keeps its access rules without a node, for longer than one that falls back to learning by itself."""
     pool = Pool()
@@ -230,6 +232,19 @@ def try_minority():
         wait_until("a healthy cluster", pool.is_healthy)
         pool.settle()
         assert pool.count(3, "changed the switch") == written, pool.tail(3)
+
+
+# scenario(long, waits)
+def try_lost_disk() -> None:
+    """A node that returns at its addresses with a new number stays in the lists."""
+    with one_bridge(NamedPool()) as pool:
+        pool.set_up()
+        pool.settle()
+        kill(pool, [3])
+        shutil.rmtree(pool.place() / "node3/data")
+        pool.start_node(3)
+        wait_until("its new number", lambda: [node["id"] for node in pool.ask("node", "list")["nodes"]] == [1, 2, 4])
+        pool.settle()
 
 
 # scenario(long, waits)
