@@ -150,7 +150,8 @@ def migrate(net, count):
 
 
 def run_alone(net, seconds):
-    """Kills every node, and starts them again after a time in which the services are used."""
+    """Kills every node, and starts them again after a time in which the services are used. Each switch keeps its owner."""
+    before = net.cluster.switches()
     kill(net.cluster, [1, 2, 3])
     end, number = time.monotonic() + seconds, 100
     while time.monotonic() < end:
@@ -161,6 +162,8 @@ def run_alone(net, seconds):
     wait_until("a healthy cluster", lambda: net.cluster.call("wait", "--for", "healthy")[0] == 0)
     wait_until("the hosts", lambda: {net["client"].MAC(), net["member"].MAC()} <= {it["mac"] for it in hosts(net)})
     use_services(net, 99)
+    for dpid, now in net.cluster.switches().items():
+        assert now["owner"] == before[dpid]["owner"] and now["token"] >= before[dpid]["token"], (before[dpid], now)
 
 
 def follow_the_master(net):
