@@ -134,6 +134,23 @@ def try_stateful():
 
 
 # scenario(long, waits, tls)
+def try_trace():
+    """With Baton's flows in table 1, rules hold, and `baton why` names the tables and priorities that Open vSwitch takes."""
+    with Net(Line(2), LONG_LEASES + "[openflow]\ntable = 1\n", wait_for_hosts=False) as net:
+        h1, h2 = net.hosts
+        apply(net.cluster, {"switches": {"s1": None, "s2": None}, "rules": [{"deny": f"icmp,icmp_type=8,nw_dst={h2.IP()}"}]})
+        wait_until("the allowed pings", lambda: not lost(h2, h1.IP(), 1))
+        assert lost(h1, h2.IP(), 1)
+        ends = f"dl_dst={h2.MAC()},nw_src={h1.IP()},nw_dst={h2.IP()}"
+        for rest in (f"icmp,icmp_type=8,{ends}", f"icmp,icmp_type=0,{ends}", f"tcp,tp_dst=80,{ends}", "arp,dl_dst=ff:ff:ff:ff:ff:ff"):
+            packet = f"in_port=1,dl_src={h1.MAC()},{rest}"
+            decisions = net.cluster.ask("why", packet, "--at", "s1")["visits"][0]["decisions"]
+            said = [(str(it["table"]), re.search(r"priority=(\d+)|$", it["flow"])[1] or "32768") for it in decisions if it["flow"]]
+            traced = subprocess.check_output(["ovs-appctl", "ofproto/trace", "s1", packet], text=True)
+            assert said == re.findall(r"(?m)^ *(\d+)\. (?:.*, )?priority (\d+)", traced), (said, traced)
+
+
+# scenario(long, waits, tls)
 def try_expectations():
     """`apply` refuses what breaks an expectation, lists who gains or loses access, and warns of rules that do nothing."""
     with Net(Line(), LONG_LEASES) as net:
