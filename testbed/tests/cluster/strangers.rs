@@ -5,6 +5,7 @@
 use super::common::*;
 use baton_pki::certificate::Identity;
 use baton_pki::issuer::{Pki, Subject, Validity};
+use serde_json::Value;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Stdio;
@@ -40,7 +41,7 @@ pub(super) async fn until_audited(
     object: &str,
     words: &str,
 ) {
-    let is_it = |entry: &serde_json::Value| {
+    let is_it = |entry: &Value| {
         let text = |key| entry[key].as_str().unwrap_or_default();
         text("address").starts_with(&format!("{from}:"))
             && (text("action"), text("object")) == (action, object)
@@ -101,6 +102,27 @@ async fn each_refused_client_gets_an_alert_and_is_in_the_trail() {
     let object = format!("switch {}", thief.dpid());
     until_audited(&cluster, "127.0.0.1", "session", &object, "is bound to other datapath ids")
         .await;
+    let handshakes = r#"baton_connections_refused_total{port="openflow",reason="handshake"}"#;
+    until_metric(&cluster, 1, handshakes, 5).await;
+    until_metric(&cluster, 1, r#"baton_switches_refused_total{reason="dpid"}"#, 1).await;
+    assert_eq!(cluster.metric(1, "baton_sessions").await.unwrap(), 0.0);
+    drop(thief);
+
+    // A pin to another certificate ends a session, and one to the switch's own lets it in again.
+    let own = credentials(&ours.folder("switch-bound")).unwrap();
+    let switch = VirtualSwitch::start_with(switches::Options::new(1, vec![switches]), Some(own));
+    cluster.connected(switch.dpid()).await.unwrap();
+    expect(&cluster, "switch pin s1 --certificate another", DONE).await;
+    let is_named =
+        |it: &Value| it["actor"] == "switch bound" && it["outcome"].to_string().contains("pinned");
+    until_json(&cluster, "audit list --refused", "the pin", |it| {
+        items(&it["entries"]).any(is_named)
+    })
+    .await;
+    let is_alone = |seen: &SwitchState| seen.connected.is_empty();
+    cluster.wait_for_switch(switch.dpid(), "turned away", LONG, is_alone).await.unwrap();
+    expect(&cluster, "switch pin s1 --certificate bound", DONE).await;
+    cluster.connected(switch.dpid()).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
