@@ -1,6 +1,7 @@
 //! Crashes with copies at the standbys, and moves that commit before their cut.
 
 use super::common::*;
+use openflow::Role;
 use serde_json::Value;
 use testbed::harness::switches::{Moment, What};
 use vswitch::Quirks;
@@ -12,25 +13,34 @@ async fn until_in_force(lab: &Lab, mode: &str) -> Value {
     until_json(&lab.cluster, "switch show s1", mode, holds).await
 }
 
-async fn kill_the_owner(lab: &mut Lab) {
+/// Returns the node that was killed, and its successor.
+async fn kill_the_owner(lab: &mut Lab) -> (u64, u64) {
     lab.set_rate(RATE);
     lab.answers(100).await.unwrap();
     let owner = lab.owner(&lab.switches[0]).await.unwrap();
     lab.cluster.kill(owner).await.unwrap();
-    master_but(&lab.switches[0], owner).await;
+    let successor = master_but(&lab.switches[0], owner).await;
     lab.answers(100).await.unwrap();
+    (owner, successor)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: starts real nodes"]
-async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
+async fn a_killed_owner_loses_and_repeats_nothing_with_bundles_and_returns_as_a_standby() {
     let mut lab = start_with(1, Options::default()).await;
     until_in_force(&lab, "exactly-once").await;
-    kill_the_owner(&mut lab).await;
-    once_and_in_order(&lab).await;
+    let (killed, successor) = kill_the_owner(&mut lab).await;
+    let report = once_and_in_order(&lab).await;
+    assert!(report.stray == 0 && report.longest_gap_us < 5_000_000, "{report:?}");
     let delivery = &expect(&lab.cluster, "switch show s1", DONE).await.json["delivery"];
     assert!(delivery["replayed"].as_u64() > Some(0) && delivery["gaps"] == 0, "{delivery}");
     expect(&lab.cluster, "switch set s1 --delivery Exactly-Once", DONE).await;
+
+    lab.cluster.run(killed).unwrap();
+    lab.cluster.healthy().await.unwrap();
+    lab.settled().await.unwrap();
+    assert_eq!(lab.owner(&lab.switches[0]).await.unwrap(), successor, "it takes nothing back");
+    assert_eq!(lab.switches[0].role(killed), Some(Role::Slave));
 }
 
 #[tokio::test(flavor = "multi_thread")]

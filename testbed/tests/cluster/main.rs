@@ -20,7 +20,6 @@ mod disk;
 mod distance;
 mod drain;
 mod experiments;
-mod failover;
 mod failures;
 mod fleet;
 mod forgery;
