@@ -23,6 +23,17 @@ async fn a_cluster_that_is_gone_comes_back_from_a_file() {
     );
     assert_eq!(fs::read_dir(backup.path()).unwrap().count(), 1, "nothing is left beside it");
 
+    let (damaged, mut bytes) = (format!("{path}.damaged"), fs::read(&file).unwrap());
+    *bytes.last_mut().unwrap() ^= 1;
+    fs::write(&damaged, bytes).unwrap();
+    let checked = lab.cluster.baton(&["snapshot", "verify", &damaged]).await.unwrap();
+    for refused in [checked, try_restore(&lab, 1, &damaged, &[]).await] {
+        assert_eq!(refused.code, FAILED, "{refused}");
+        assert!(refused.stderr.contains("the state: its checksum does not match"), "{refused}");
+        assert!(refused.stderr.contains("nothing has changed"), "{refused}");
+    }
+    expect(&lab.cluster, "snapshot verify /nowhere", NOT_FOUND).await;
+
     // The old cluster goes on after the picture was taken.
     lab.cluster.migrate(dpid, source).await.unwrap();
     let before = lab.cluster.switch(dpid).await.unwrap();
@@ -75,33 +86,4 @@ async fn try_restore(lab: &Lab, node: u64, file: &str, more: &[&str]) -> Call {
 
 fn old(lab: &Lab, node: u64) -> PathBuf {
     Path::new(&lab.cluster.data(node)).with_extension("old")
-}
-
-mod long {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: starts real nodes"]
-    async fn a_damaged_file_restores_nothing() {
-        let lab = start(1).await;
-        let backup = tempfile::tempdir().unwrap();
-        let file = backup.path().join("state.snapshot");
-        let path = file.to_str().unwrap();
-        lab.cluster.call(&["snapshot", "save", path]).await.unwrap();
-        let mut bytes = fs::read(&file).unwrap();
-        *bytes.last_mut().unwrap() ^= 1;
-        fs::write(&file, &bytes).unwrap();
-        for verb in ["verify", "restore"] {
-            let mut call = vec!["snapshot", verb, path];
-            let config = lab.cluster.configuration(1);
-            if verb == "restore" {
-                call.extend(["--config", config.to_str().unwrap()]);
-            }
-            let refused = lab.cluster.baton(&call).await.unwrap();
-            assert_eq!(refused.code, 1, "{refused}");
-            assert!(refused.stderr.contains("the state: its checksum does not match"), "{refused}");
-            assert!(refused.stderr.contains("nothing has changed"), "{refused}");
-        }
-        expect(&lab.cluster, "snapshot verify /nowhere", 3).await;
-    }
 }
