@@ -49,7 +49,7 @@ def test_a_switch_moves(client: Client) -> None:
     assert client.migrate("s2", to=target).state == "unchanged"
     with pytest.raises(RefusedError):
         client.cancel(migration.id)
-    assert client.audit().entries[-1].action
+    assert ("migrate", "a test") in [(entry.action, entry.reason) for entry in client.audit().entries]
 
 
 def test_a_node_is_drained(client: Client) -> None:
@@ -115,6 +115,8 @@ def test_bad_requests_are_explained(client: Client) -> None:
         client.switch("s77")
     with pytest.raises(NotFoundError, match="no node 9"):
         client.migrate("s1", to=9)
+    with pytest.raises(NotFoundError, match="no node 9"):
+        client.cordon(9)
     with pytest.raises(InvalidRequestError, match="blub: unknown action"):
         client.declare("s1", "tcp,actions=blub")
     with pytest.raises(InvalidRequestError, match="expected flows, ports, tables"):

@@ -116,39 +116,6 @@ impl Watcher {
 mod long {
     use super::*;
 
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: needs curl"]
-    async fn a_program_moves_a_switch_and_is_told_what_is_wrong() {
-        let lab = start(2).await;
-        let owner = lab.owner(&lab.switches[0]).await.unwrap();
-        let next = owner % 3 + 1;
-        let request = format!(
-            r#"{{"dpid": "0000000000000001", "candidates": [{next}], "reason": "by REST"}}"#
-        );
-        let (code, record) = curl(&lab, "/v1/migrations", &["-d", &request]).await;
-        assert_eq!((code, &record["state"]), (200, &Value::from("done")), "{record}");
-        until("the new owner", async || {
-            let (_, list) = curl(&lab, &format!("/v1/switches?owner={next}"), &[]).await;
-            let dpids = list["switches"].as_array().unwrap().iter().map(|it| it["dpid"].clone());
-            let is_there = dpids.into_iter().any(|dpid| dpid == "0000000000000001");
-            if is_there { Ok(()) } else { Err(list.to_string()) }
-        })
-        .await;
-
-        for (path, arguments, code, why) in [
-            ("/v1/switches/0000000000000009", &[][..], 404, "no switch"),
-            ("/v1/switches/x", &[], 400, "x"),
-            ("/v1/nodes/2/drain", &["-d", "{\"raeson\": 1}"], 400, "no field"),
-            ("/v1/nodes/9/cordon", &["-X", "POST"], 404, "9"),
-        ] {
-            let (is, problem) = curl(&lab, path, arguments).await;
-            let detail = problem["detail"].as_str().unwrap_or_default();
-            assert!(is == code && detail.contains(why), "{path}: {is} {problem}");
-        }
-        let (_, trail) = curl(&lab, "/v1/audit", &[]).await;
-        assert!(trail.to_string().contains("by REST"), "{trail}");
-    }
-
     /// `BATON_FAILURES` sets how many nodes the watcher loses.
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "long: needs curl"]
