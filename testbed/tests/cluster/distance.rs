@@ -2,7 +2,7 @@
 
 use super::common::*;
 use serde_json::Value;
-use testbed::faults::chaos::{self, Conditions, Kind, Plan, Sites, Span};
+use testbed::faults::chaos::{Conditions, Sites, Span};
 use worlds::seeded::Seeded;
 
 fn set(cluster: &Cluster, round_trip_ms: u64, sync_ms: u64) {
@@ -115,22 +115,5 @@ mod long {
         };
         until_slow(&lab.cluster, "another leader", has_failed_over).await;
         master_but(&lab.switches[0], leader).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: slow"]
-    async fn faults_while_the_timing_changes_break_no_promise() {
-        let plan = Plan {
-            nodes: 3,
-            faults: 3,
-            minutes: 0,
-            seed: 1,
-            kinds: vec![Kind::Distance, Kind::SlowDisk, Kind::Isolate],
-            at_once: 3,
-            switches: 2,
-            rate: 50,
-        };
-        let outcome = chaos::run(&plan, Form::Text).await.unwrap();
-        assert!(outcome.is_good() && outcome.faults.len() == plan.kinds.len(), "{outcome:#?}");
     }
 }

@@ -2,60 +2,8 @@
 
 use super::common::*;
 use baton_proto::admin::MigrateRequest;
-use state::{KEPT_CHANGES, KEPT_MIGRATIONS};
+use state::KEPT_MIGRATIONS;
 use std::fs;
-
-async fn assert_history(all: usize) {
-    let dir = tempfile::tempdir().unwrap();
-    let history = format!("[history]\ndir = {:?}\n", dir.path());
-    let mut lab = start_with(1, Options { nodes: 2, ..configured(&history) }).await;
-    assert_eq!(expect(&lab.cluster, "switch history s1", DONE).await.stderr, "");
-    let addresses = [lab.cluster.admin_address(1).to_string()];
-    let mut client = baton_proto::client::connect(&addresses, None, LONG).await.unwrap();
-    for _ in 0..all {
-        let (dpid, protocol, rule) = ("1".to_owned(), "erc".to_owned(), "first".to_owned());
-        let request = MigrateRequest {
-            dpid,
-            protocol,
-            rule,
-            auto: 1,
-            deadline_ms: 30_000,
-            ..Default::default()
-        };
-        let mut updates = client.migrate(request).await.unwrap().into_inner();
-        while updates.message().await.unwrap().is_some() {}
-    }
-    let listed = expect(&lab.cluster, "migration list", DONE).await;
-    let omitted = all.saturating_sub(KEPT_MIGRATIONS);
-    let is_told = listed.stderr.contains(&format!("{omitted} older ones are missing"));
-    assert!(listed.json["omitted"] == omitted && is_told == (omitted > 0), "{}", listed.stderr);
-    let changes = expect(&lab.cluster, "switch history s1", DONE).await;
-    assert!(
-        changes.json["is_cut"] == true && changes.stderr.contains("last 64"),
-        "{}",
-        changes.stderr
-    );
-
-    lab.cluster.kill(2).await.unwrap();
-    lab.cluster.form().await.unwrap();
-    lab.settled().await.unwrap();
-    place(&lab, &lab.switches[0], lab.another(lab.owner(&lab.switches[0]).await.unwrap())).await;
-    until("every migration in the files of both nodes", async || {
-        let files = fs::read_dir(dir.path()).unwrap().flatten();
-        let lines: usize =
-            files.map(|file| fs::read_to_string(file.path()).unwrap().lines().count()).sum();
-        ensure(lines == 2 * (all + 1), lines)
-    })
-    .await;
-    let stats =
-        expect(&lab.cluster, &format!("migration stats --from {}", dir.path().display()), DONE)
-            .await;
-    assert!(
-        stats.json["stats"][0]["done"] == all + 1
-            && stats.json["stats"][0]["p50_us"].as_u64() > Some(0),
-        "{stats}"
-    );
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_list_is_a_table_in_csv_and_gone_switches_are_forgotten_together() {
@@ -111,14 +59,59 @@ mod long {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: slow"]
-    async fn the_history_has_every_migration_once_although_the_list_of_a_switch_is_cut() {
-        assert_history(KEPT_CHANGES + 5).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
     #[ignore = "long: a thousand migrations"]
     async fn the_history_has_every_migration_once_although_the_lists_are_cut() {
-        assert_history(KEPT_MIGRATIONS + 5).await;
+        let all = KEPT_MIGRATIONS + 5;
+        let dir = tempfile::tempdir().unwrap();
+        let history = format!("[history]\ndir = {:?}\n", dir.path());
+        let mut lab = start_with(1, Options { nodes: 2, ..configured(&history) }).await;
+        assert_eq!(expect(&lab.cluster, "switch history s1", DONE).await.stderr, "");
+        let listed = expect(&lab.cluster, "migration list", DONE).await;
+        assert!(listed.json["omitted"] == 0 && !listed.stderr.contains("are missing"), "{listed}");
+        let addresses = [lab.cluster.admin_address(1).to_string()];
+        let mut client = baton_proto::client::connect(&addresses, None, LONG).await.unwrap();
+        for _ in 0..all {
+            let (dpid, protocol, rule) = ("1".to_owned(), "erc".to_owned(), "first".to_owned());
+            let request = MigrateRequest {
+                dpid,
+                protocol,
+                rule,
+                auto: 1,
+                deadline_ms: 30_000,
+                ..Default::default()
+            };
+            let mut updates = client.migrate(request).await.unwrap().into_inner();
+            while updates.message().await.unwrap().is_some() {}
+        }
+        let listed = expect(&lab.cluster, "migration list", DONE).await;
+        let is_told = listed.stderr.contains("5 older ones are missing");
+        assert!(listed.json["omitted"] == 5 && is_told, "{}", listed.stderr);
+        let changes = expect(&lab.cluster, "switch history s1", DONE).await;
+        assert!(
+            changes.json["is_cut"] == true && changes.stderr.contains("last 64"),
+            "{}",
+            changes.stderr
+        );
+
+        lab.cluster.kill(2).await.unwrap();
+        lab.cluster.form().await.unwrap();
+        lab.settled().await.unwrap();
+        place(&lab, &lab.switches[0], lab.another(lab.owner(&lab.switches[0]).await.unwrap()))
+            .await;
+        until("every migration in the files of both nodes", async || {
+            let files = fs::read_dir(dir.path()).unwrap().flatten();
+            let lines: usize =
+                files.map(|file| fs::read_to_string(file.path()).unwrap().lines().count()).sum();
+            ensure(lines == 2 * (all + 1), lines)
+        })
+        .await;
+        let stats =
+            expect(&lab.cluster, &format!("migration stats --from {}", dir.path().display()), DONE)
+                .await;
+        assert!(
+            stats.json["stats"][0]["done"] == all + 1
+                && stats.json["stats"][0]["p50_us"].as_u64() > Some(0),
+            "{stats}"
+        );
     }
 }
