@@ -4,7 +4,6 @@ use super::common::*;
 use openflow::Dpid;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
@@ -153,40 +152,13 @@ async fn votes(cluster: &Cluster, newcomer: u64) {
     .await;
 }
 
-async fn history(cluster: &Cluster, node: Option<u64>, dpid: Dpid) -> Vec<Value> {
-    let dpid = dpid.to_string();
-    let call = ["switch", "history", &dpid];
-    let call = match node {
-        Some(node) => cluster.baton_at(node, &call).await,
-        None => cluster.baton(&call).await,
-    };
-    call.unwrap().done().unwrap()["changes"].as_array().cloned().unwrap_or_default()
-}
-
 async fn histories(lab: &Lab) -> BTreeMap<Dpid, Vec<Value>> {
     let mut all = BTreeMap::new();
-    for switch in &lab.switches {
-        all.insert(switch.dpid(), history(&lab.cluster, None, switch.dpid()).await);
+    for dpid in lab.switches.iter().map(VirtualSwitch::dpid) {
+        let history = expect(&lab.cluster, &format!("switch history {dpid}"), DONE).await.json;
+        all.insert(dpid, items(&history["changes"]).cloned().collect());
     }
     all
-}
-
-/// Waits until every node tells the same of every switch and its history.
-async fn replicas_are_alike(lab: &Lab) {
-    wait_until("replicas that are alike", Duration::from_secs(10), async || {
-        let mut reported = vec![];
-        for node in lab.cluster.ids() {
-            let switches = lab.cluster.switches_at(node).await?;
-            let mut changes = vec![];
-            for switch in &lab.switches {
-                changes.push(history(&lab.cluster, Some(node), switch.dpid()).await);
-            }
-            reported.push((switches, changes));
-        }
-        ensure(reported.windows(2).all(|pair| pair[0] == pair[1]), &reported)
-    })
-    .await
-    .unwrap();
 }
 
 mod long {
@@ -224,6 +196,6 @@ mod long {
             let now = &shrunk[dpid];
             assert_eq!(now[..changes.len()], changes[..], "{dpid:?}: what was is still told");
         }
-        replicas_are_alike(&lab).await;
+        same_digest(&lab.cluster).await;
     }
 }
