@@ -9,24 +9,6 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn three_nodes_form_a_cluster_and_any_of_them_takes_proposals() {
-    let mut cluster = Cluster::start(3).await;
-    let leader = cluster.leader().await;
-    for id in 1..=3 {
-        let reply = cluster.node(id).propose(numbered(100 + id)).await.unwrap();
-        assert_eq!(reply.result, Ok(Done::Applied));
-    }
-    for id in 1..=3 {
-        cluster.node(id).read_linearizable().await.unwrap();
-        assert!((101..=103).all(|n| has(cluster.node(id), n)), "node {id}");
-        assert_eq!(cluster.node(id).status().members.len(), 3);
-    }
-    assert!(cluster.node(leader).metrics().commit.snapshot().count >= 3);
-    assert!(cluster.node(leader).metrics().fsync.snapshot().count > 0);
-    cluster.stop_all().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_stopped_leader_hands_over_and_catches_up_when_it_comes_back() {
     let mut cluster = Cluster::start(3).await;
     let old = cluster.leader().await;
@@ -80,14 +62,16 @@ async fn a_follower_does_not_forward_a_leader_only_proposal() {
 #[tokio::test(flavor = "multi_thread")]
 async fn everything_acknowledged_is_there_after_a_cold_restart() {
     let mut cluster = Cluster::start(3).await;
-    cluster.leader().await;
+    let leader = cluster.leader().await;
     let writes = (0..300).map(|n| {
         let node = cluster.node(n % 3 + 1).clone();
         tokio::spawn(async move { node.propose(numbered(1_000 + n)).await })
     });
     for write in writes.collect::<Vec<_>>() {
-        write.await.unwrap().unwrap();
+        assert_eq!(write.await.unwrap().unwrap().result, Ok(Done::Applied));
     }
+    assert!(cluster.node(leader).metrics().commit.snapshot().count >= 3);
+    assert!(cluster.node(leader).metrics().fsync.snapshot().count > 0);
     let status = cluster.node(1).status();
     cluster.stop_all().await;
 
@@ -99,6 +83,7 @@ async fn everything_acknowledged_is_there_after_a_cold_restart() {
         cluster.node(id).read_linearizable().await.unwrap();
         assert!((1_000..1_300).all(|n| has(cluster.node(id), n)), "node {id}");
         assert!(cluster.node(id).status().applied > status.applied);
+        assert_eq!(cluster.node(id).status().members.len(), 3);
     }
     cluster.stop_all().await;
 }
