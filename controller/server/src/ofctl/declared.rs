@@ -6,9 +6,9 @@
 //! ```
 
 use super::entries::kind_of;
-use super::select::selects;
+use super::select::{is_strict, selects};
 use network::declared::{SharedMap, Spec, cookie};
-use openflow::{FlowMod, FlowStats};
+use openflow::{FlowMod, FlowStats, TableId};
 use state::{Declarations, ObjectKind};
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -119,7 +119,9 @@ impl Scripted {
 
     /// Returns the flows that a modification or deletion selects.
     pub(super) fn selected(&self, wanted: &FlowMod) -> impl Iterator<Item = (&Object, &FlowMod)> {
-        self.objects().filter_map(|object| match &object.spec {
+        let has_one_place = is_strict(wanted) && wanted.table_id != TableId::ALL;
+        let place = has_one_place.then(|| place_of(&Spec::Flow(wanted.clone())));
+        self.at(place).filter_map(|object| match &object.spec {
             Spec::Flow(flow) if selects(wanted, flow, object.cookie) => Some((object, flow)),
             _ => None,
         })
@@ -127,9 +129,14 @@ impl Scripted {
 
     /// Returns the object that `spec` would replace, whatever its name.
     pub(super) fn replaced_by(&self, spec: &Spec) -> Option<&Object> {
-        let place = place_of(spec);
-        let first = self.objects.range((place.clone(), String::new())..).next();
-        first.filter(|((found, _), _)| *found == place).map(|(_, object)| object)
+        self.at(Some(place_of(spec))).next()
+    }
+
+    /// Returns the objects at a place, or without one all.
+    fn at(&self, place: Option<Place>) -> impl Iterator<Item = &Object> {
+        let from = self.objects.range((place.clone().unwrap_or_default(), String::new())..);
+        from.take_while(move |((found, _), _)| place.as_ref().is_none_or(|it| it == found))
+            .map(|(_, object)| object)
     }
 
     /// Returns what a switch has whose declarations have these kinds, names and specs.
@@ -176,6 +183,22 @@ mod tests {
         assert_eq!((flow.cookie, flow.flags.bits()), (17, 0));
         let others = reported(text, 5);
         assert_eq!(scripted.as_requested()(others.clone()), others);
+    }
+
+    #[test]
+    fn a_strict_change_finds_its_flow_in_one_table_or_in_all() {
+        let flows = ["priority=5,ip", "priority=5,tcp", "priority=6,ip", "table=1, priority=5,ip"]
+            .map(|place| (format!("{PREFIX}{place}"), format!("{place} actions=drop")));
+        let scripted = Scripted::new(flows.iter().map(|it| (ObjectKind::Flow, &*it.0, &*it.1)));
+        for (wanted, expected) in [
+            ("delete_strict table=0,dl_type=0x800,priority=5", &[0][..]),
+            ("delete_strict priority=5,ip", &[0, 3]),
+            ("delete table=0,ip", &[0, 1, 2]),
+        ] {
+            let wanted = parse_flow(wanted, &()).unwrap();
+            let found = scripted.selected(&wanted).map(|(object, _)| &object.name);
+            assert!(found.eq(expected.iter().map(|at| &flows[*at].0)), "{wanted:?}");
+        }
     }
 
     fn reported(text: &str, cookie: u64) -> FlowStats {

@@ -5,11 +5,10 @@ use openflow::{Action, FlowMod, FlowModCommand, GroupId, PortNo, TableId};
 
 /// Returns whether the flow-mod `wanted` selects a flow with this cookie.
 pub(super) fn selects(wanted: &FlowMod, flow: &FlowMod, cookie: u64) -> bool {
-    let strict = [FlowModCommand::ModifyStrict, FlowModCommand::DeleteStrict];
     let deletes = [FlowModCommand::Delete, FlowModCommand::DeleteStrict];
     let is_there = [TableId::ALL, flow.table_id].contains(&wanted.table_id);
     let has_cookie = (cookie ^ wanted.cookie) & wanted.cookie_mask == 0;
-    let has_match = if strict.contains(&wanted.command) {
+    let has_match = if is_strict(wanted) {
         wanted.priority == flow.priority
             && wanted.fields.includes(&flow.fields)
             && flow.fields.includes(&wanted.fields)
@@ -27,6 +26,11 @@ pub(super) fn selects(wanted: &FlowMod, flow: &FlowMod, cookie: u64) -> bool {
         || (wanted.out_port == PortNo::ANY || sends(&to_port))
             && (wanted.out_group == GroupId::ANY || sends(&to_group));
     is_there && has_cookie && has_match && leaves
+}
+
+/// Returns whether a flow-mod means only the flows with exactly its match and priority.
+pub(super) fn is_strict(wanted: &FlowMod) -> bool {
+    [FlowModCommand::ModifyStrict, FlowModCommand::DeleteStrict].contains(&wanted.command)
 }
 
 #[cfg(test)]
