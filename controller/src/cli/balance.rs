@@ -124,13 +124,14 @@ fn describe_balancer(balancer: &Option<Balancer>) -> String {
 /// Measures the load, and returns a plan.
 async fn plan(api: &mut Api, options: &BalanceOptions) -> Result<Plan, Failure> {
     let mut meter = Meter::new(millis(options.over));
-    balancing::count(&mut meter, &top::loads(api).await?, 0);
+    let mut loads = top::loads(api).await?;
     let began = Instant::now();
+    balancing::count(&mut meter, &loads, 0);
     if !options.by_count {
         sleep(options.over).await;
+        loads = top::loads(api).await?;
+        balancing::count(&mut meter, &loads, millis(began.elapsed()));
     }
-    let loads = top::loads(api).await?;
-    balancing::count(&mut meter, &loads, millis(began.elapsed()));
     let outlook = serde_json::from_str(&placement::ask(api, true).await?.outlook);
     let outlook = outlook.map_err(|error| {
         Failure::new(Exit::Failed, "no plan was made", error)
