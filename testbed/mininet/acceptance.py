@@ -7,7 +7,7 @@ protocol that is exact, to one node or with several racing.
 Each switch moves once in a round. With `--only`, all moves take one protocol, and the roles are compared only in the end.
 
 One host sends numbered frames to an address that no host has, so that every switch asks its controller
-about each of them and floods it: every other host must receive every number exactly once. After each move
+about each of them and floods it: every other host must receive every number once, in order. After each move
 three views must agree: the role that Open vSwitch tells, the owner in the log, and what each node says.
 pingall must lose nothing before, during and after. Ends with one JSON object; exits 0 only if all is well.
 """
@@ -37,7 +37,7 @@ def main():
     with Net(TreeTopo(depth=2, fanout=2), LONG_LEASES, wait_for_hosts=False, protocols=arguments.protocols) as net:
         result = run(net, net.cluster, arguments)
     print(json.dumps(result), flush=True)
-    assert not (result["lost"] or result["twice"] or result["disagreements"] or any(result["ping_loss"]))
+    assert not (result["lost"] or result["twice"] or result["reordered"] or result["disagreements"] or any(result["ping_loss"]))
     assert result["migrations"] == arguments.rounds * 3
 
 
