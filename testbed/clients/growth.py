@@ -33,6 +33,9 @@ from lab import PATIENCE_S, PROGRAM, Lab, until
 SAME, GROWS = 2, 15
 # A feature is called this often. It gets fewer calls, but at least three, if they take longer than this.
 CALLS, CALLS_S = 15, 2
+TORUS = {16: (4, 4), 160: (10, 16)}
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
 
 
 class Site(ExitStack):
@@ -46,14 +49,15 @@ class Site(ExitStack):
         self.size, self.seed, self.random = size, seed, Random(seed)
         self.switches, self.hosts = 1, ["", ""]
         self.file: Callable[[], object] = dict
+        self.input = Path(os.devnull)
         self.call = 0
         # The time for which commands that have ended were ready to run.
         self.queued_s = 0.0
 
-    def start_lab(self, rows: int, columns: int) -> None:
+    def start_lab(self, rows: int, columns: int, *options: str) -> None:
         """Starts three nodes with a torus of virtual switches, and waits until they know all links and hosts."""
         self.switches = rows * columns
-        lab = Lab(3, f"torus,{rows},{columns}", rate=20)
+        lab = Lab(3, f"torus,{rows},{columns}", *options, rate=20)
         self.callback(lab.stop)
         self.use(lab.admins[0])
         self.hosts = [address(host + 1) for host in range(2 * self.switches)]
@@ -62,14 +66,14 @@ class Site(ExitStack):
         patience_s = PATIENCE_S + len(self.hosts)
         until(lambda: sum(len(host.addresses) for host in self.client.hosts()) == len(self.hosts), "all hosts are known", patience_s)
 
-    def start_bridge(self) -> None:
+    def start_bridge(self, protocols: str = "[]", **settings: str) -> None:
         """Starts one node with a bridge of Open vSwitch, which runs the pipeline."""
-        settings = os.environ | {"BATON_NODE__DATA_DIR": self.enter_context(TemporaryDirectory())}
+        settings |= os.environ | {"BATON_NODE__DATA_DIR": self.enter_context(TemporaryDirectory())}
         node = self.enter_context(subprocess.Popen([PROGRAM, "run"], env=settings, stderr=subprocess.DEVNULL))
         self.callback(node.terminate)
         self.use("127.0.0.1:6655")
         self.run("wait --for nodes=1")
-        bridge = f"datapath_type=netdev fail_mode=secure other-config:datapath-id={1:016x}"
+        bridge = f"datapath_type=netdev fail_mode=secure protocols={protocols} other-config:datapath-id={1:016x}"
         shell(f"ovs-vsctl add-br s1 -- set bridge s1 {bridge} -- set-controller s1 tcp:127.0.0.1:6653")
         self.callback(shell, "ovs-vsctl del-br s1")
         self.run("wait --for healthy --for switches=1")
@@ -94,6 +98,7 @@ class Site(ExitStack):
         self.packet = f"tcp,nw_src={self.host},nw_dst={self.other},tp_dst=80"
         self.flow = f"priority=7,udp,tp_dst={self.call},actions=drop"
         Path("file.json").write_text(json.dumps(self.file()))
+        Path("node.toml").write_text(f'node.id = 1\nnode.data_dir = "{self.enter_context(TemporaryDirectory())}/restored"')
 
     def addresses(self) -> list[str]:
         """Returns as many different addresses as the size says."""
@@ -103,7 +108,7 @@ class Site(ExitStack):
         """Runs commands of `baton`, in which the fields of the site stand in braces."""
         for command in commands.format_map(vars(self)).split(" && "):
             words = [PROGRAM, *command.split(), "--timeout", f"{PATIENCE_S:.0f}s"]
-            with Path("output").open("w") as output, subprocess.Popen(words, stdout=output, stderr=output) as process:
+            with self.input.open() as given, Path("output").open("w") as output, subprocess.Popen(words, stdin=given, stdout=output, stderr=output) as process:
                 os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
                 self.queued_s += schedule_of(Path(f"/proc/{process.pid}/schedstat"))[1]
             assert process.returncode == 0, f"baton {command}: {Path('output').read_text()[-2000:]}"
@@ -137,7 +142,7 @@ def connect(site: Site, count: int) -> None:
 
 
 def network(site: Site) -> None:
-    site.start_lab(*{16: (4, 4), 160: (10, 16)}[site.size])
+    site.start_lab(*TORUS[site.size])
     switches = {f"s{switch + 1}": {"flows": ["priority=100,tcp,tp_dst=23,actions=drop"]} for switch in range(site.size)}
     site.declare(lambda: {"switches": switches | {"s1": {"flows": [site.flow]}}}, "/v1/declared?states=true", site.size)
 
@@ -152,11 +157,54 @@ def connections(site: Site) -> None:
     connect(site, site.size)
 
 
-def flows(site: Site) -> None:
+def flows(site: Site, protocols: str = "[]") -> None:
     # A virtual switch searches its whole table for each new flow.
-    site.start_bridge()
+    site.start_bridge(protocols)
     table = [f"priority=100,tcp,nw_src={source},actions=drop" for source in site.addresses()]
     site.declare(lambda: {"switches": {"s1": {"flows": [*table, site.flow]}}}, "/v1/declared?states=true", site.size)
+
+
+def scripted_flows(site: Site) -> None:
+    site.start_bridge()
+    for number in range(site.size):
+        change_as_ryu("add", site, number + 1)
+
+
+def objects(site: Site) -> None:
+    site.start_bridge()
+    numbers = range(1_000, 1_000 + site.size)
+    declared = {
+        "groups": [f"group_id={number},type=all,bucket=output:{site.random.randint(1, 48)}" for number in numbers],
+        "meters": [f"meter={number},kbps,band=type=drop,rate={site.random.randint(1, 9_999)}" for number in numbers],
+        "ports": [f"port={number},tag={site.random.randint(1, 99)}" for number in numbers],
+    }
+    site.declare(lambda: {"switches": {"s1": declared | {"flows": [site.flow]}}}, "/v1/declared?states=true", 2 * site.size)
+
+
+def application(site: Site) -> None:
+    os.environ["PATH"] = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
+    site.start_lab(*TORUS[site.size], "--app", str(ROOT / "apps/examples/monitor.py"))
+
+
+def guest(site: Site) -> None:
+    """A guest gives its switch as many flows as the size says."""
+    command = [ROOT / "target/guests/bin/osken-manager", "--ofp-listen-host", "127.0.0.1", "--ofp-tcp-listen-port", "6633", HERE / "growth_guest.py"]
+    environment = {"FLOWS": str(site.size), "EVENTLET_NO_GREENDNS": "yes"}
+    site.callback(site.enter_context(subprocess.Popen(command, env=environment, stderr=subprocess.DEVNULL)).terminate)
+    site.start_bridge(BATON_GUEST__ADDRESS="127.0.0.1:6633", BATON_GUEST__TIMEOUT_MS="5000")
+    until(lambda: len(site.client.dump("s1")) >= site.size, "the switch has the guest's flows")
+
+
+def certificates(site: Site) -> None:
+    os.environ["BATON_PKI"] = site.enter_context(TemporaryDirectory())
+    site.run("pki init")
+    for number in range(site.size):
+        site.run(f"pki issue switch s{number}" + f" && pki rotate switch-s{number}" * site.random.randint(0, 1))
+
+
+def messages(site: Site) -> None:
+    site.input = Path("messages")
+    site.input.write_text("".join(f"0402001000000001{site.random.getrandbits(64):016x}\n" for _ in range(site.size)))
 
 
 def keys(site: Site) -> None:
@@ -178,7 +226,7 @@ def rules(site: Site) -> None:
     site.declare(lambda: {"switches": {"s1": {}}, "rules": [*denied, {"deny": {"udp": site.call}}], "expect": EXPECT}, "/v1/rules", site.size)
 
 
-def hosts(site: Site) -> None:
+def learn_hosts(site: Site) -> None:
     site.start_bridge()
     site.hosts = site.addresses()
     shell("ip link add h1 up type veth peer p1 && ip link set p1 up && ovs-vsctl add-port s1 p1")
@@ -194,6 +242,10 @@ def hosts(site: Site) -> None:
         return not unknown
 
     until(announce, "all hosts are known")
+
+
+def hosts(site: Site) -> None:
+    learn_hosts(site)
     site.declare(lambda: {"switches": {"s1": {}}, "rules": [{"deny": {"from": site.host, "tcp": "http"}}], "expect": EXPECT})
 
 
@@ -201,6 +253,29 @@ def services(site: Site) -> None:
     site.start_bridge()
     section = {f"web{name}": {"address": f"{ip}:80", "backends": ["10.0.0.1", "10.0.0.2"], "check": False} for name, ip in enumerate(site.addresses())}
     site.declare(lambda: {"apps": {"addresses": section | {"web0": section["web0"] | {"backend_port": site.call}}}})
+
+
+def chains(site: Site) -> None:
+    site.start_bridge()
+    classes = [{"name": f"c{name}", "match": f"tcp,nw_dst={ip}", "through": ["ids"]} for name, ip in enumerate(site.addresses())]
+    edited = lambda: [*classes, {"name": "last", "match": f"udp,tp_dst={site.call}", "through": ["ids"]}]
+    site.declare(lambda: {"apps": {"chains": {"functions": {"ids": {"in": "s1:8", "out": "s1:9", "check": False}}, "classes": edited()}}})
+
+
+def multicast(site: Site) -> None:
+    site.start_bridge()
+    groups = {f"239{ip.removeprefix('10')}": [f"s1:{site.random.randint(1, 48)}"] for ip in site.addresses()}
+    site.declare(lambda: {"apps": {"multicast": groups | {"239.0.0.1": [f"s1:{site.call}"]}}})
+
+
+def moves(site: Site) -> None:
+    learn_hosts(site)
+    plans = lambda: [{"hosts": {ip: f"s1:{at + 1_000}"}, "deadline_s": 600 + site.call * (at == 0)} for at, ip in enumerate(site.hosts)]
+    site.declare(lambda: {"apps": {"moves": {f"m{at}": plan for at, plan in enumerate(plans())}}})
+
+
+def experiment(site: Site) -> None:
+    site.file = lambda: {"topology": "torus,3,3", "nodes": 3, "seed": site.seed, "move_every": "100ms", "duration": f"{site.size * 100}ms"}
 
 
 def sweep(site: Site) -> None:
@@ -211,8 +286,11 @@ def metrics(site: Site) -> None:
     site.rest(str(site.http.base_url.copy_with(port=(site.http.base_url.port or 0) + 1, path="/metrics")))
 
 
-def add_as_ryu(site: Site) -> None:
-    site.rest("/stats/flowentry/add", {"dpid": 1, "priority": 9, "match": {"dl_type": 2048, "nw_proto": 17, "tp_dst": site.call}})
+def change_as_ryu(command: str, site: Site, number: int = 0) -> None:
+    """Changes the flow with a number, by default that of this call."""
+    match = {"dl_type": 2048, "nw_proto": 17, "tp_dst": number or site.call}
+    actions = [] if command == "delete_strict" else [{"type": "OUTPUT", "port": site.call + 1}]
+    site.rest(f"/stats/flowentry/{command}", {"dpid": 1, "priority": 9, "match": match, "actions": actions})
 
 
 EXPECT = [{"allow": {"from": "10.0.0.0/8", "to": "10.0.0.0/8", "tcp": "ssh"}}]
@@ -222,13 +300,19 @@ HOSTS = [
     Feature(GROWS, "why {packet}", lambda site: site.client.why(site.packet)),
 ]
 EXPORT = Feature(GROWS, "export")
-# What works on everything that is declared. From one call to the next, a file differs in one item at most.
-DECLARED = [
+STATUS = Feature(GROWS, "status", lambda site: site.client.status())
+# From one call to the next, a file differs in one item at most.
+APPLY = [
     Feature(GROWS, "apply -f file.json --dry-run", lambda site: site.client.apply(Path("file.json"), dry_run=True)),
     Feature(GROWS, "apply -f file.json --prune", lambda site: site.client.apply(Path("file.json"), prune=True)),
+]
+# What works on everything that is declared.
+DECLARED = [
+    *APPLY,
     EXPORT,
     Feature(GROWS, "snapshot save {call}.snapshot && snapshot verify {call}.snapshot", lambda site: site.rest("/v1/snapshot", {})),
-    Feature(GROWS, "status", lambda site: site.client.status()),
+    Feature(GROWS, "snapshot save {call}.snapshot && snapshot restore {call}.snapshot --config node.toml --members 1=127.0.0.1:6654"),
+    STATUS,
     Feature(GROWS, "(metrics)", metrics),
 ]
 DUMP = Feature(GROWS, "switch dump s1", lambda site: site.client.dump("s1"))
@@ -249,13 +333,22 @@ SUBJECTS: dict[str, tuple[int, Callable[[Site], None], list[Feature]]] = {
         Feature(GROWS, "(first event)", lambda site: next(site.enter_context(closing(site.client.watch())))),
         Feature(GROWS, "doctor"),
         Feature(GROWS, "placement"),
+        Feature(GROWS, "balance plan --by-count"),
+        Feature(GROWS, "upgrade check"),
+        Feature(GROWS, "wait --for healthy"),
+        Feature(GROWS, "support-bundle {call}.tar"),
+        Feature(SAME, "cluster show", lambda site: site.client.settings()),
+        Feature(SAME, "switch label {switch} tenant=t{call}", lambda site: site.client.label(site.switch, f"t{site.call}")),
         *DECLARED,
         ADD_FLOW,
         MIGRATE,
         Feature(GROWS, "node drain {node} && node uncordon {node}"),
+        Feature(GROWS, "migrate --subtree s1 --to {node}"),
+        Feature(GROWS, "node lead {node}", lambda site: site.client.lead(site.node)),
     ]),
     "connected-switches": (16, connected_network, [CONNECTIONS, EXPORT, Feature(GROWS, "flow list", lambda site: site.client.declared())]),
-    "connections": (300, connections, [CONNECTIONS, *DECLARED, ADD_FLOW]),
+    # After `connect`, the leader plans all connections again.
+    "connections": (300, connections, [CONNECTIONS, *DECLARED, ADD_FLOW, Feature(GROWS, "connect {host} {other}")]),
     "flows": (5_000, flows, [
         Feature(GROWS, "flow list s1", lambda site: site.client.declared("s1")),
         Feature(GROWS, "flow diff s1"),
@@ -263,8 +356,30 @@ SUBJECTS: dict[str, tuple[int, Callable[[Site], None], list[Feature]]] = {
         DUMP,
         *DECLARED,
         ADD_FLOW,
-        Feature(SAME, "(ofctl_rest: add)", add_as_ryu),
+        Feature(SAME, "flow add s1 {flow} --name new && flow show s1 new && flow delete s1 new"),
+        Feature(SAME, "(ofctl_rest: add)", partial(change_as_ryu, "add")),
     ]),
+    "flows-1.0": (2_000, partial(flows, protocols="OpenFlow10"), [DUMP, ADD_FLOW]),
+    "scripted-flows": (1_000, scripted_flows, [
+        *(Feature(SAME, f"(ofctl_rest: {it})", partial(change_as_ryu, it)) for it in ("modify_strict", "delete_strict")),
+        # Any flow may match.
+        Feature(GROWS, "(ofctl_rest: modify)", partial(change_as_ryu, "modify")),
+    ]),
+    "objects": (100, objects, [
+        *(Feature(GROWS, f"{kind} list s1") for kind in ("group", "meter", "port")),
+        Feature(SAME, "group add s1 group_id={call},type=all,bucket=output:1"),
+        Feature(SAME, "meter add s1 meter={call},kbps,band=type=drop,rate=1"),
+        Feature(GROWS, "port add s1 port={call},tag=1"),
+        *DECLARED,
+        ADD_FLOW,
+    ]),
+    "application-switches": (16, application, [
+        Feature(GROWS, "app list", lambda site: site.client.apps()),
+        Feature(SAME, "app state monitor {switch}", lambda site: site.client.app_state("monitor", site.switch)),
+        Feature(GROWS, "app logs monitor", lambda site: site.client.app_logs("monitor")),
+        MIGRATE,
+    ]),
+    "guest-flows": (1_000, guest, [DUMP, STATUS, Feature(SAME, "switch show s1", lambda site: site.client.switch("s1")), ADD_FLOW]),
     "keys": (200, keys, [
         Feature(GROWS, "app state bench", lambda site: site.client.app_state("bench")),
         Feature(SAME, "app set bench key0 {call}", lambda site: site.client.set_app_state("bench", "key0", site.call)),
@@ -289,7 +404,11 @@ SUBJECTS: dict[str, tuple[int, Callable[[Site], None], list[Feature]]] = {
         Feature(GROWS, "flow list --services"),
         *DECLARED,
     ]),
-    "hosts": (300, hosts, [*HOSTS, *DECLARED]),
+    **{it.__name__: (90, it, [*APPLY, EXPORT, Feature(GROWS, "flow list --services")]) for it in (chains, multicast, moves)},
+    "hosts": (300, hosts, [*HOSTS, *DECLARED, Feature(SAME, "host forget {host} --dry-run")]),
+    "certificates": (30, certificates, [Feature(GROWS, "pki show"), Feature(SAME, "pki issue switch new{call}"), Feature(GROWS, "pki rotate switch-s1")]),
+    "messages": (10_000, messages, [Feature(GROWS, "decode")]),
+    "simulated-migrations": (100, experiment, [Feature(GROWS, "experiment run file.json --virtual-time --out {size}.{call}")]),
     "simulated-hosts": (128, lambda _: None, [Feature(GROWS, "schedule simulate --hosts {size} --seed {seed}")]),
     # Each case is read and checked, but all share the placement of the nodes, which is most of the work for two.
     "cases": (2, sweep, [Feature(5, "experiment check file.json")]),
@@ -364,7 +483,7 @@ def children_s() -> float:
 def calls(features: list[Feature]) -> Iterator[tuple[str, int, Callable[[Site], object]]]:
     """Returns the name, the limit and the function of each feature through each of its interfaces."""
     for limit, command, python in features:
-        name = re.sub(r" \S*[{.]\S*| -f| --hosts| --seed|[()]", "", command)
+        name = re.sub(r" \S*[{.]\S*| -f| --hosts| --seed| --config| --members| --out|[()]", "", command)
         if not command.startswith("("):
             yield f"{name}, command line", limit, partial(Site.run, commands=command)
         if python:

@@ -4,7 +4,7 @@
 # scenario(long, alone)
 set -euo pipefail
 . "$(dirname "$0")/../common.sh"
-[ -e /run/sandbox ] || { "$root/testbed/setup.sh" mininet python && exec "$root/testbed/sandbox.sh" "$(realpath "$0")" "$@"; }
+[ -e /run/sandbox ] || { "$root/testbed/setup.sh" mininet python guests && exec "$root/testbed/sandbox.sh" "$(realpath "$0")" "$@"; }
 
 cd "$(mktemp -d)"
 use_long_leases
