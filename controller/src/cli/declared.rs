@@ -288,7 +288,8 @@ fn state(Declared { state, error, .. }: &Declared) -> String {
     if error.is_empty() { out::dash(state) } else { format!("{state}: {error}") }
 }
 
-/// Returns the name of an object, or a dash if its text begins with it.
+/// Returns the name of an object, or a dash if that is only its text without the actions.
 fn name(Declared { name, spec, .. }: &Declared) -> &str {
-    if spec.starts_with(name) { "-" } else { name }
+    let place = spec.split_once(" actions=").map_or(&**spec, |(place, _)| place);
+    if place == name { "-" } else { name }
 }

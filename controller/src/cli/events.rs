@@ -123,7 +123,10 @@ pub(super) fn is_reverse(there: &Link, back: &Link) -> bool {
 
 fn declared_changes(change: &DeclaredChange) -> impl Iterator<Item = String> {
     let switch = out::named(&change.dpid);
-    let now = change.objects.iter().map(|it| format!("declared: {} {}", it.kind, it.spec));
+    let now = change
+        .objects
+        .iter()
+        .map(|it| format!("declared: {} {}", it.kind, it.spec.replace('\n', " ")));
     let gone = change.gone.iter().map(|it| format!("no longer declared: {} {}", it.kind, it.name));
     now.chain(gone).map(move |what| format!("switch {switch}: {what}"))
 }

@@ -103,7 +103,7 @@ pub(super) async fn run(common: &Common, args: &args::Lab) -> Result<(), Failure
     Ok(())
 }
 
-/// Waits until all switches have an owner, and an ARP request was answered.
+/// Waits until all switches have an owner, and an ARP request was answered or the time is over.
 async fn ready(common: &Common, lab: &Lab, plan: Plan, has_apps: bool) -> Result<(), Failure> {
     let conditions =
         vec![Condition::Nodes(plan.nodes.into()), Condition::Switches(plan.switches.into())];
@@ -118,8 +118,13 @@ async fn ready(common: &Common, lab: &Lab, plan: Plan, has_apps: bool) -> Result
             .hint(format!("last log line of node 1: {last}"))
             .hint("everything was stopped and deleted")
     })?;
-    while lab.stats().answered == 0 {
-        sleep(POLL_INTERVAL).await;
+    let answered = async {
+        while lab.stats().answered == 0 {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    if timeout(common.timeout(), answered).await.is_err() {
+        out::notice("no host has had an answer yet; an application may drop its requests");
     }
     // An application answers at one switch while the links of others are still being found.
     if has_apps {

@@ -19,6 +19,7 @@ impl Operations {
         &self,
         call: &Attributed<proto::RemoveFlowsRequest>,
     ) -> Result<proto::RemoveFlowsReply, Status> {
+        self.requester(call)?;
         let request = &call.request;
         let dpid: Dpid = parse(&request.dpid)?;
         let mut foreign = self.foreign_flows(dpid).await?;
