@@ -206,13 +206,12 @@ impl LogView {
         mark!(invitation_overtakes_dismissal, ours > last && !state.follows(me, dpid));
         let record = |id: MigrationId| state.migrations().get(&id).cloned();
         let up = state.nodes().iter().filter(|(_, node)| node.is_up());
-        let candidates = state.migration_of(dpid).into_iter().flat_map(|moving| &moving.candidates);
+        let moving = state.migration_of(dpid);
+        let candidates = moving.into_iter().flat_map(|moving| &moving.candidates);
         // A loser stops following at the end. A report under the winner's token could arrive later, and count for the next race.
-        let has_lost = state
-            .migration_of(dpid)
-            .is_some_and(|moving| moving.winner.is_some() && moving.source != me)
+        let has_lost = moving.is_some_and(|moving| moving.winner.is_some() && moving.source != me)
             && !state.next_standbys_of(dpid).contains(&me);
-        let needs_master = state.migration_of(dpid).is_some_and(|it| {
+        let needs_master = moving.is_some_and(|it| {
             it.source == me && it.winner.is_none() && it.protocol.table().commits_before_cut()
         });
         Self {
@@ -220,7 +219,7 @@ impl LogView {
             delivery: state.delivery_of(dpid),
             is_upgraded: state.level() == Level::NEWEST,
             has_one_node: state.nodes().len() == 1,
-            has_one_session: state.switches().get(&dpid).is_none_or(|it| it.connected.len() <= 1),
+            has_one_session: switch.is_none_or(|it| it.connected.len() <= 1),
             switches: state.switches().len(),
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
