@@ -1,30 +1,27 @@
 //! A flood at an owner and its standby, from the bytes that a session reads to those that it writes. Their instructions are counted.
 
-use crate::keyless::keyring;
+use crate::fixtures::{self, PORTS, SWITCH, connected, keyring, register, switch};
+use crate::stubs::io_stubs;
 use bytes::{Bytes, BytesMut};
 use migration::NodeId;
 use migration::delivery::{Checkpoint, Delivery};
 use migration::gate::Limit;
-use network::{AppEvent, Directory, Forwarding, Keyring, Signer, Station, Topology};
-use openflow::channel::SwitchInfo;
+use network::{Directory, Forwarding, Keyring, Signer, Topology};
 use openflow::framing::{Frames, take_from_switch};
 use openflow::outbox::{Outbox, Retention};
 use openflow::{
-    Answer, BufferId, BundleControl, BundleControlType, BundleFlags, Capabilities, Dpid,
-    GenerationId, MacAddr, Match, Message, PacketIn, PacketInReason, Port, PortConfig, PortNo,
-    PortState, Role, TableId, Text, Version, Xid, key,
+    Answer, BufferId, BundleControl, BundleControlType, BundleFlags, GenerationId, Message,
+    PacketIn, PortNo, Version, Xid,
 };
-use seat::{Body, Excess, HandOver, Io, Seat, SeatEvent, Settings, SwitchStatus, Timer};
-use state::{Command, Level, Op, Ownership, Setting};
+use seat::{Body, HandOver, Io, Seat, SeatEvent, Timer};
+use state::{Level, Op, Ownership, Setting};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Hosts behind the switch. They talk in pairs, and each raises one packet-in a round.
 pub const HOSTS: u16 = 1_000;
-const PORTS: u32 = 4;
 const OWNER: NodeId = NodeId(1);
 const STANDBY: NodeId = NodeId(2);
-const SWITCH: Dpid = Dpid(1);
 
 /// How a flood is received.
 #[derive(Clone, Copy, Debug)]
@@ -53,12 +50,7 @@ pub struct Outcome {
 impl Flood {
     /// Has the owner learn all hosts, and then answer `rounds` rounds.
     pub fn run(self, rounds: u32) -> Outcome {
-        let settings = Settings {
-            held: Limit::default(),
-            table: TableId(0),
-            may_meter: false,
-            has_guest: false,
-        };
+        let settings = fixtures::settings(Limit::default());
         let ids = [OWNER].into_iter().chain(self.has_standby.then_some(STANDBY));
         let mut nodes = Vec::from_iter(ids.map(|id| {
             let mut node = Node::new(id, self.version, self.delivery);
@@ -89,37 +81,9 @@ impl Flood {
 /// Rounds in which the seat claims the switch, probes its ports, and learns the hosts.
 const WARM_UP: u32 = 15;
 
-pub(crate) fn switch(version: Version) -> SwitchInfo {
-    let port = |number| Port {
-        port_no: PortNo(number),
-        hw_addr: MacAddr([6, 0, 0, 0, 0, number as u8]),
-        name: Text::default(),
-        config: PortConfig::empty(),
-        state: PortState::LIVE,
-        properties: Vec::new(),
-    };
-    SwitchInfo {
-        dpid: SWITCH,
-        version,
-        auxiliary_id: 0,
-        n_tables: 1,
-        capabilities: Capabilities::empty(),
-        role: Role::Equal,
-        generation_id: Some(GenerationId(0)),
-        ports: (1..=PORTS).map(port).collect(),
-    }
-}
-
 fn packet_in(buffer_id: BufferId, port: PortNo, data: Bytes) -> Message {
-    Message::PacketIn(PacketIn {
-        buffer_id,
-        total_len: data.len() as u16,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
-        cookie: PacketIn::NO_COOKIE,
-        fields: Match::any().with(key::IN_PORT, port),
-        data,
-    })
+    let cookie = PacketIn::NO_COOKIE;
+    Message::PacketIn(PacketIn { buffer_id, cookie, ..fixtures::packet_in(port, data) })
 }
 
 fn flood(version: Version) -> Bytes {
@@ -153,25 +117,14 @@ impl Node {
     fn new(id: NodeId, version: Version, delivery: Delivery) -> Self {
         let mut state = Ownership::default();
         for op in [
-            Op::Register { node: OWNER, boot: 1, addresses: Default::default() },
+            register(OWNER),
             Op::Raise(Level::NEWEST),
-            Op::Connected {
-                node: OWNER,
-                boot: 1,
-                up: vec![(SWITCH, GenerationId(0)).into()],
-                down: Vec::new(),
-            },
-            Op::Register { node: STANDBY, boot: 1, addresses: Default::default() },
-            Op::Connected {
-                node: STANDBY,
-                boot: 1,
-                up: vec![(SWITCH, GenerationId(0)).into()],
-                down: Vec::new(),
-            },
-            Op::Set { changes: vec![Setting::Delivery(delivery)], reason: String::new() },
+            connected(OWNER, SWITCH, GenerationId(0)),
+            register(STANDBY),
+            connected(STANDBY, SWITCH, GenerationId(0)),
+            fixtures::set(Setting::Delivery(delivery)),
         ] {
-            let reply = state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
-            reply.result.expect("a new cluster allows it");
+            state.apply(fixtures::command(op)).result.expect("a new cluster allows it");
         }
         let directory = Some(Arc::new(Directory::new(0)));
         Self {
@@ -217,6 +170,8 @@ impl Node {
 }
 
 impl Io for Node {
+    io_stubs!();
+
     fn me(&self) -> NodeId {
         self.id
     }
@@ -225,17 +180,11 @@ impl Io for Node {
         self.now
     }
 
-    fn look_at_clock(&mut self) {}
-
     fn unix_us(&self) -> u64 {
         0
     }
 
     fn has_lease(&self) -> bool {
-        true
-    }
-
-    fn had_lease(&self) -> bool {
         true
     }
 
@@ -255,16 +204,8 @@ impl Io for Node {
         self.directory.take()
     }
 
-    fn unplugged(&mut self) -> Vec<Arc<[Station]>> {
-        Vec::new()
-    }
-
     fn load(&self) -> u32 {
         0
-    }
-
-    fn excess(&self) -> Excess {
-        Excess::default()
     }
 
     fn send(&mut self, message: &Message) -> Xid {
@@ -311,8 +252,6 @@ impl Io for Node {
         None
     }
 
-    fn forget_commands(&mut self) {}
-
     fn set_timer(&mut self, _: Timer, _: Duration) {}
 
     fn clear_timer(&mut self, _: Timer) {}
@@ -325,13 +264,7 @@ impl Io for Node {
         Ok(())
     }
 
-    fn give_place_back(&mut self) {}
-
     fn nudge(&mut self) {}
-
-    fn tell_cluster(&mut self, _: AppEvent) {}
-
-    fn show(&mut self, _: &SwitchStatus) {}
 
     fn report(&mut self, event: SeatEvent<'_>) {
         self.gaps += u64::from(matches!(event, SeatEvent::Gap(_)));

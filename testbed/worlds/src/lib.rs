@@ -9,10 +9,11 @@
 
 mod answering;
 pub mod crashes;
+mod fixtures;
 pub mod flood;
-mod keyless;
 pub mod model;
 mod shared;
 pub mod sim;
+mod stubs;
 
 pub use vswitch::{seeded, traffic as numbered};

@@ -13,15 +13,17 @@ pub use pool::Pool;
 pub use succession::{Failure, LaggingLog, Mutant};
 pub use suspicion::WrongSuspicion;
 
+use crate::fixtures::{self, SWITCH};
 use bytes::Bytes;
 use migration::NodeId;
 use migration::delivery::Delivery;
-use node::{Node, SWITCH};
+use node::Node;
 use openflow::{GenerationId, PortNo, Role};
 use seat::{HandOver, Timer};
-use state::{Command, Level, Op, Ownership, Setting};
+use state::{Level, Op, Ownership, Setting};
 use stateright::{Checker, Model, Property};
 use std::collections::BTreeMap;
+use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
 use vswitch::{Change, ConnectionId, Output, Switch};
@@ -138,24 +140,32 @@ impl Model for Scenario {
     }
 }
 
+/// Visits every state; returns the properties that some state has, in their order, and how many states there are.
+fn discover<M>(model: M) -> (Vec<&'static str>, usize)
+where
+    M: Model<State: Clone + Hash + PartialEq + Send + Sync, Action: Clone + PartialEq>,
+    M: Send + Sync + 'static,
+{
+    let names = model.properties().into_iter().map(|property| property.name);
+    let checker = model.checker().spawn_dfs().join();
+    let found = names.filter(|name| checker.discovery(name).is_some());
+    (found.collect(), checker.unique_state_count())
+}
+
 fn search(
     model: impl Model<State = World, Action = Move> + Send + Sync + 'static,
 ) -> (Seen, usize) {
-    let checker = model.checker().spawn_dfs().join();
+    let (found, states) = discover(model);
     let [loss, disorder, gap, replay] =
-        ["loss", "disorder", "gap", "replay"].map(|name| checker.discovery(name).is_some());
-    (Seen { loss, disorder, gap, replay }, checker.unique_state_count())
+        ["loss", "disorder", "gap", "replay"].map(|name| found.contains(&name));
+    (Seen { loss, disorder, gap, replay }, states)
 }
 
 fn properties<M: Model<State = World>>() -> Vec<Property<M>> {
     vec![
-        Property::sometimes("loss", |_, it: &World| {
-            it.ended && (1..=it.raised).any(|packet| !it.answered.contains(&packet))
-        }),
-        Property::sometimes("disorder", |_, it: &World| {
-            !it.answered.is_sorted_by(|one, next| one < next)
-        }),
-        Property::sometimes("gap", |_, it: &World| it.nodes.iter().any(|node| node.io.has_gap)),
+        Property::sometimes("loss", |_, it: &World| it.has_loss()),
+        Property::sometimes("disorder", |_, it: &World| it.has_disorder()),
+        Property::sometimes("gap", |_, it: &World| it.has_gap()),
         Property::sometimes("replay", |_, it: &World| {
             it.nodes.iter().any(|node| node.io.has_replayed)
         }),
@@ -178,16 +188,11 @@ impl World {
             ended: false,
         };
         world.decide(Op::Raise(Level::NEWEST));
-        world.decide(Op::Set { changes: vec![Setting::Delivery(delivery)], reason: String::new() });
+        world.decide(fixtures::set(Setting::Delivery(delivery)));
         let nodes = (1..=nodes.into()).map(NodeId);
         for node in nodes.clone() {
-            world.decide(Op::Register { node, boot: 1, addresses: Default::default() });
-            world.decide(Op::Connected {
-                node,
-                boot: 1,
-                up: vec![(SWITCH, GenerationId(0)).into()],
-                down: Vec::new(),
-            });
+            world.decide(fixtures::register(node));
+            world.decide(fixtures::connected(node, SWITCH, GenerationId(0)));
         }
         for (place, node) in nodes.enumerate() {
             world.switch.connect(connection(place), &mut Vec::new());
@@ -233,12 +238,8 @@ impl World {
         match next {
             Move::Raise => {
                 self.raised += 1;
-                self.switch.receive(
-                    PortNo(1),
-                    Bytes::from(vec![self.raised; 60]),
-                    Duration::ZERO,
-                    &mut outputs,
-                );
+                let packet = Bytes::from(vec![self.raised; 60]);
+                self.switch.receive(PortNo(1), packet, Duration::ZERO, &mut outputs);
             }
             Move::Take(n) => {
                 let message =
@@ -298,8 +299,7 @@ impl World {
 
     /// The same, but no node knows of it yet.
     fn commit(&mut self, op: Op) -> bool {
-        let command = Command { actor: String::new(), at_ms: 0, origin: None, op };
-        Arc::make_mut(&mut self.log).apply(command).result.is_ok()
+        Arc::make_mut(&mut self.log).apply(fixtures::command(op)).result.is_ok()
     }
 
     fn learn(&mut self, n: usize) {
@@ -329,6 +329,18 @@ impl World {
 
     fn change<T>(&mut self, n: usize, change: impl FnOnce(&mut Node) -> T) -> T {
         change(Arc::make_mut(&mut self.nodes[n]))
+    }
+
+    fn has_loss(&self) -> bool {
+        self.ended && (1..=self.raised).any(|packet| !self.answered.contains(&packet))
+    }
+
+    fn has_disorder(&self) -> bool {
+        !self.answered.is_sorted_by(|one, next| one < next)
+    }
+
+    fn has_gap(&self) -> bool {
+        self.nodes.iter().any(|node| node.io.has_gap)
     }
 
     fn owner(&self) -> usize {

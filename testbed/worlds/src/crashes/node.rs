@@ -1,14 +1,15 @@
 //! A node of that model: the shipped seat, and its connection to the switch.
 
 use crate::answering::Answering;
-use crate::keyless::keyring;
+use crate::fixtures::{self, SWITCH, keyring};
 use crate::shared::Shared;
+use crate::stubs::io_stubs;
 use bytes::Bytes;
 use migration::NodeId;
 use migration::gate::{Limit, Mode};
-use network::{AppEvent, Keyring, Signer, Station, Topology};
-use openflow::{Dpid, Frame, Hello, Message, TableId, Version, Xid};
-use seat::{Choice, Excess, HandOver, Io, SeatEvent, Settings, SwitchStatus, Timer};
+use network::{Keyring, Signer, Topology};
+use openflow::{Frame, Hello, Message, Version, Xid};
+use seat::{Choice, HandOver, Io, SeatEvent, Timer};
 use state::{Op, Ownership};
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{Hash, Hasher};
@@ -17,7 +18,6 @@ use std::time::Duration;
 
 pub(super) type Seat = seat::Seat<Answering>;
 
-pub(super) const SWITCH: Dpid = Dpid(1);
 pub(super) const HELD: Limit = Limit { packets: 64, bytes: 1 << 20 };
 const VERSION: Version = Version::V1_4;
 
@@ -63,9 +63,8 @@ impl Node {
 
     fn connect(mut io: Driver) -> Self {
         io.send(&Message::Hello(Hello { highest: VERSION.wire(), elements: Vec::new() }));
-        let settings =
-            Settings { held: HELD, table: TableId(0), may_meter: false, has_guest: false };
-        let seat = Seat::new(&mut io, crate::flood::switch(VERSION), Answering, settings);
+        let seat =
+            Seat::new(&mut io, fixtures::switch(VERSION), Answering, fixtures::settings(HELD));
         Self { seat: Some(Shared::new(seat)), io, unread: VecDeque::new() }
     }
 
@@ -140,6 +139,8 @@ impl Driver {
 }
 
 impl Io for Driver {
+    io_stubs!();
+
     fn me(&self) -> NodeId {
         self.me
     }
@@ -148,17 +149,11 @@ impl Io for Driver {
         self.now
     }
 
-    fn look_at_clock(&mut self) {}
-
     fn unix_us(&self) -> u64 {
         0
     }
 
     fn has_lease(&self) -> bool {
-        !self.awaits_log
-    }
-
-    fn had_lease(&self) -> bool {
         !self.awaits_log
     }
 
@@ -174,16 +169,8 @@ impl Io for Driver {
         keyring(Signer(0))
     }
 
-    fn unplugged(&mut self) -> Vec<Arc<[Station]>> {
-        Vec::new()
-    }
-
     fn load(&self) -> u32 {
         0
-    }
-
-    fn excess(&self) -> Excess {
-        Excess::default()
     }
 
     fn send(&mut self, message: &Message) -> Xid {
@@ -204,8 +191,6 @@ impl Io for Driver {
     fn take_back(&mut self, xid: Xid) -> Option<Message> {
         self.commands.remove(&xid.0)
     }
-
-    fn forget_commands(&mut self) {}
 
     fn set_timer(&mut self, timer: Timer, after: Duration) {
         self.timers.insert(timer, self.now + after);
@@ -237,15 +222,9 @@ impl Io for Driver {
         Ok(())
     }
 
-    fn give_place_back(&mut self) {}
-
     fn nudge(&mut self) {
         self.is_nudged = true;
     }
-
-    fn tell_cluster(&mut self, _: AppEvent) {}
-
-    fn show(&mut self, _: &SwitchStatus) {}
 
     fn report(&mut self, event: SeatEvent<'_>) {
         self.has_gap |= matches!(event, SeatEvent::Gap(_));

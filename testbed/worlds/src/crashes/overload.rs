@@ -1,7 +1,7 @@
 //! Moves of a switch whose owner answers one packet-in in fifteen.
 
-use super::node::{HELD, SWITCH};
-use super::{Move, World};
+use super::node::HELD;
+use super::{Move, SWITCH, World};
 use migration::delivery::Delivery;
 use migration::{MoveRequest, NodeId, Protocol};
 use state::Op;
@@ -88,10 +88,9 @@ fn request(protocol: Protocol, candidates: &[u64]) -> MoveRequest {
         dpid: SWITCH,
         candidates: candidates.iter().copied().map(NodeId).collect(),
         protocol,
-        rule: Default::default(),
-        reason: String::new(),
         deadline_ms: 5_000,
         nonce: 1,
+        ..MoveRequest::default()
     }
 }
 
@@ -127,7 +126,7 @@ impl World {
         assert!(self.log.migration_of(SWITCH).is_none());
         self.step(self.owner(), |seat, io| seat.allow_answers(io, usize::MAX));
         self.settle();
-        assert!(self.answered.is_sorted_by(|one, next| one < next), "{:?}", self.answered);
+        assert!(!self.has_disorder(), "{:?}", self.answered);
     }
 
     fn shed(&self) -> usize {
@@ -136,9 +135,5 @@ impl World {
 
     fn uncounted(&self) -> usize {
         usize::from(self.raised).abs_diff(self.answered.len() + self.shed())
-    }
-
-    fn has_gap(&self) -> bool {
-        self.nodes.iter().any(|node| node.io.has_gap)
     }
 }

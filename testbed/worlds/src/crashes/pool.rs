@@ -3,8 +3,7 @@
 //! A node that is neither the owner nor a party of the move exchanges its messages with the switch at once. That keeps the states
 //! few, and the model of three nodes covers standbys that lag.
 
-use super::node::SWITCH;
-use super::{Move, Scenario, Seen, World, properties, search};
+use super::{Move, SWITCH, Scenario, Seen, World, properties, search};
 use migration::{MoveRequest, Protocol};
 use state::Op;
 use stateright::{Model, Property};

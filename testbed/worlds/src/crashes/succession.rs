@@ -1,7 +1,8 @@
 //! A move that runs ahead of the log. Each proposal is decided, and each node learns of it, after any time. No lease ever ends.
 
-use super::node::{Driver, SWITCH};
-use super::{Move, World, connection};
+use super::node::Driver;
+use super::{Move, World, connection, discover};
+use crate::fixtures::{SWITCH, connected};
 use bytes::Bytes;
 use migration::delivery::Delivery;
 use migration::{MigrationId, MoveRequest, NodeId, Protocol, State as Stage, Token};
@@ -80,7 +81,6 @@ pub enum Incident {
     Fail(Failure),
 }
 
-const VIOLATIONS: [&str; 5] = ["two writers", "loss", "disorder", "unsettled", "no move"];
 /// The token of the source.
 const TOKEN: Token = Token(1);
 const SUCCESSORS_TURN: u64 = 2 * TOKEN.0 + 1;
@@ -90,9 +90,7 @@ const LAST_SECONDS: u64 = 20;
 impl LaggingLog {
     /// Visits every state; returns what has gone wrong in any, and how many there are.
     pub fn check(self) -> (Vec<&'static str>, usize) {
-        let checker = self.checker().spawn_dfs().join();
-        let found = VIOLATIONS.into_iter().filter(|name| checker.discovery(name).is_some());
-        (found.collect(), checker.unique_state_count())
+        discover(self)
     }
 
     /// Searches until anything goes wrong; returns that, and the steps that lead to it.
@@ -148,13 +146,8 @@ impl LaggingLog {
             match self.mutant {
                 Some(Mutant::EqualTarget) => {
                     let equal =
-                        Frame { message: request(Role::Equal, TOKEN.next()), ..frame.clone() };
-                    world.switch.handle(
-                        connection(n),
-                        &encode(&equal),
-                        Duration::ZERO,
-                        &mut Vec::new(),
-                    );
+                        encode(&Frame { message: request(Role::Equal, TOKEN.next()), ..frame });
+                    world.switch.handle(connection(n), &equal, Duration::ZERO, &mut Vec::new());
                 }
                 Some(Mutant::UnreservedToken) => {
                     frame.message = request(Role::Master, TOKEN.next().next())
@@ -215,8 +208,7 @@ impl LaggingLog {
             for n in
                 (0..world.nodes.len()).filter(|n| world.nodes[*n].is_alive()).collect::<Vec<_>>()
             {
-                let up = vec![(SWITCH, GenerationId(0)).into()];
-                world.commit(Op::Connected { node: id(n), boot: 1, up, down: Vec::new() });
+                world.commit(connected(id(n), SWITCH, GenerationId(0)));
                 for timer in world.change(n, |node| node.io.pass(Duration::from_secs(1))) {
                     world.step(n, |seat, io| seat.handle_timer(io, timer));
                 }
@@ -339,26 +331,21 @@ impl Model for LaggingLog {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        let conditions: [fn(&Self, &State) -> bool; 5] = [
-            |_, state| state.has_two_writers,
-            |_, State { world, .. }| {
-                world.ended && (1..=world.raised).any(|packet| !world.answered.contains(&packet))
-            },
-            |model, State { world, failed, .. }| {
+        vec![
+            Property::sometimes("two writers", |_, state: &State| state.has_two_writers),
+            Property::sometimes("loss", |_, State { world, .. }| world.has_loss()),
+            Property::sometimes("disorder", |model: &Self, State { world, failed, .. }| {
                 let is_exact = model.delivery == Delivery::ExactlyOnce || failed.is_empty();
-                is_exact && !world.answered.is_sorted_by(|one, next| one < next)
-            },
-            |_, State { world, .. }| world.ended && !world.is_settled(),
-            |_, State { world, failed, .. }| {
+                is_exact && world.has_disorder()
+            }),
+            Property::sometimes("unsettled", |_, State { world, .. }| {
+                world.ended && !world.is_settled()
+            }),
+            Property::sometimes("no move", |_, State { world, failed, .. }| {
                 let is_done = world.log.migrations().values().any(|it| it.state == Stage::Done);
                 world.ended && failed.is_empty() && !is_done
-            },
-        ];
-        VIOLATIONS
-            .into_iter()
-            .zip(conditions)
-            .map(|(name, is_so)| Property::sometimes(name, is_so))
-            .collect()
+            }),
+        ]
     }
 }
 

@@ -1,12 +1,12 @@
 //! A take-over on a wrong suspicion. The old owner lives, its lease never ends, and it may learn of nothing for any time, like one
 //! that is frozen. The switch may restart at any moment.
 
-use super::node::{Node, SWITCH};
-use super::{Move, World, connection};
+use super::node::Node;
+use super::{Move, SWITCH, World, connection, discover};
 use migration::NodeId;
 use migration::delivery::Delivery;
 use state::{Op, Suspicion};
-use stateright::{Checker, Model, Property};
+use stateright::{Model, Property};
 use std::sync::Arc;
 
 /// What is explored.
@@ -38,14 +38,10 @@ pub enum Incident {
     Connect(usize),
 }
 
-const VIOLATIONS: [&str; 4] = ["two writers", "no master", "loss", "disorder"];
-
 impl WrongSuspicion {
     /// Visits every state; returns what has gone wrong in any, and how many there are.
     pub fn check(self) -> (Vec<&'static str>, usize) {
-        let checker = self.checker().spawn_dfs().join();
-        let found = VIOLATIONS.into_iter().filter(|name| checker.discovery(name).is_some());
-        (found.collect(), checker.unique_state_count())
+        discover(self)
     }
 }
 
@@ -111,17 +107,18 @@ impl Model for WrongSuspicion {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        let conditions: [fn(&Self, &State) -> bool; 4] = [
-            |_, State { world, .. }| world.has_two_writers(),
-            |_, State { world, .. }| world.ended && world.switch.master() != Some(connection(1)),
-            |_, State { world, .. }| world.ended && world.answered.len() < world.raised.into(),
-            |_, State { world, .. }| world.answered.len() > world.raised.into(),
-        ];
-        VIOLATIONS
-            .into_iter()
-            .zip(conditions)
-            .map(|(name, is_so)| Property::sometimes(name, is_so))
-            .collect()
+        vec![
+            Property::sometimes("two writers", |_, State { world, .. }| world.has_two_writers()),
+            Property::sometimes("no master", |_, State { world, .. }| {
+                world.ended && world.switch.master() != Some(connection(1))
+            }),
+            Property::sometimes("loss", |_, State { world, .. }| {
+                world.ended && world.answered.len() < world.raised.into()
+            }),
+            Property::sometimes("disorder", |_, State { world, .. }| {
+                world.answered.len() > world.raised.into()
+            }),
+        ]
     }
 }
 

@@ -3,19 +3,15 @@
 use super::log::number;
 use super::node::{Batch, Flaw, Outputs, Proposal, Reply, Request, Setting, of_engine};
 use super::switch::Effect;
-use crate::keyless::keyring;
+use crate::fixtures::{keyring, packet_in};
+use crate::stubs::io_stubs;
 use bytes::Bytes;
 use migration::engine::{self, Action, Engine, PeerMessage, Side};
 use migration::gate::Order;
 use migration::{NodeId, Token};
-use network::{AppEvent, Keyring, Signer, Station, Topology};
-use openflow::{
-    Action as FlowAction, BufferId, FlowModCommand, Match, Message, PacketIn, PacketInReason,
-    PacketOut, PortNo, Role, TableId, Xid, key,
-};
-use seat::{
-    Body, Cut, Ending, Excess, HandOver, Io, Marker, Reading, SeatEvent, SwitchStatus, Timer,
-};
+use network::{Keyring, Signer, Topology};
+use openflow::{Action as FlowAction, FlowModCommand, Message, PacketOut, PortNo, Role, Xid};
+use seat::{Body, Cut, HandOver, Io, Marker, Reading, SeatEvent, Timer};
 use state::{Op, Ownership};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, LazyLock};
@@ -134,6 +130,8 @@ impl<'a> Driver<'a> {
 }
 
 impl Io for Driver<'_> {
+    io_stubs!();
+
     fn me(&self) -> NodeId {
         self.kept.me
     }
@@ -142,17 +140,11 @@ impl Io for Driver<'_> {
         Duration::ZERO
     }
 
-    fn look_at_clock(&mut self) {}
-
     fn unix_us(&self) -> u64 {
         if self.kept.hears_answers { 1_000 } else { 0 }
     }
 
     fn has_lease(&self) -> bool {
-        true
-    }
-
-    fn had_lease(&self) -> bool {
         true
     }
 
@@ -168,16 +160,8 @@ impl Io for Driver<'_> {
         Arc::clone(&KEYS)
     }
 
-    fn unplugged(&mut self) -> Vec<Arc<[Station]>> {
-        Vec::new()
-    }
-
     fn load(&self) -> u32 {
         900 - 100 * number(self.kept.me) as u32
-    }
-
-    fn excess(&self) -> Excess {
-        Excess::default()
     }
 
     fn send(&mut self, message: &Message) -> Xid {
@@ -200,13 +184,12 @@ impl Io for Driver<'_> {
             Message::BarrierRequest => {
                 Request::Barrier { xid: self.next_xid(true), refused: false }
             }
-            Message::PacketOut(packet) => match marked_by(packet) {
-                Some(of) => {
-                    self.kept.requests.push_back(Request::Marker { of });
-                    return Xid(MARKER);
-                }
-                None => return Xid(0),
-            },
+            Message::PacketOut(packet) => {
+                let back = packet_in(PortNo::CONTROLLER, packet.data.clone());
+                let Reading::Marker(marker) = Marker::read(&back) else { return Xid(0) };
+                self.kept.requests.push_back(Request::Marker { of: marker.target });
+                return Xid(MARKER);
+            }
             Message::FlowMod(flow) if Marker::is_flow(&flow.fields, flow.hard_timeout) => {
                 Request::Plant
             }
@@ -238,8 +221,6 @@ impl Io for Driver<'_> {
         }))
     }
 
-    fn forget_commands(&mut self) {}
-
     fn set_timer(&mut self, timer: Timer, _: Duration) {
         // The others are moves of the model, or wait for what does not happen here.
         if of_engine(timer).is_some() || timer == Timer::Early {
@@ -256,11 +237,9 @@ impl Io for Driver<'_> {
         if let Body::Ending(ending) = &mut body {
             // All nodes get the same stream here.
             (ending.cut, ending.waited_ms) = (Cut::default(), 0);
-        }
-        if let Body::Ending(Ending { account, .. }) = &mut body {
-            // It is for reports.
-            account.marks.clear();
-            account.shadowed = 0;
+            // The account is for reports.
+            ending.account.marks.clear();
+            ending.account.shadowed = 0;
         }
         let (from, to) = (number(self.kept.me), number(to));
         match self.outputs.words.last_mut().filter(|word| word.to == to) {
@@ -283,15 +262,9 @@ impl Io for Driver<'_> {
         if std::mem::take(&mut self.kept.declines) { Err(String::new()) } else { Ok(()) }
     }
 
-    fn give_place_back(&mut self) {}
-
     fn nudge(&mut self) {
         self.nudged = true;
     }
-
-    fn tell_cluster(&mut self, _: AppEvent) {}
-
-    fn show(&mut self, _: &SwitchStatus) {}
 
     fn report(&mut self, event: SeatEvent<'_>) {
         match event {
@@ -339,22 +312,5 @@ impl Io for Driver<'_> {
         engine.handle(event, &mut wanted);
         self.note_token(engine);
         actions.extend(wanted.into_iter().filter_map(|action| self.change(engine, action)));
-    }
-}
-
-/// Returns whose marker a packet-out makes the switch send.
-fn marked_by(packet: &PacketOut) -> Option<NodeId> {
-    let back = PacketIn {
-        buffer_id: BufferId::NO_BUFFER,
-        total_len: packet.data.len() as u16,
-        reason: PacketInReason::APPLY_ACTION,
-        table_id: TableId(0),
-        cookie: 0,
-        fields: Match::any().with(key::IN_PORT, PortNo::CONTROLLER),
-        data: packet.data.clone(),
-    };
-    match Marker::read(&back) {
-        Reading::Marker(marker) => Some(marker.target),
-        Reading::Ordinary | Reading::Forged => None,
     }
 }

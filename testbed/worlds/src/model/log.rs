@@ -1,18 +1,18 @@
 //! The log: the real [`Ownership`], and what each node can read of it.
 
 use super::scenario::Scenario;
+use crate::fixtures::{BOOT, command, connected, register, set};
 use migration::delivery::Delivery;
 use migration::engine::Standing;
 use migration::report::Report;
 use migration::{Migration, MigrationId, MoveRequest, NodeId, Protocol, Rule, State, Token};
 use openflow::{Dpid, GenerationId};
-use state::{Command, Done, Level, Op, Ownership, Setting};
+use state::{Done, Level, Op, Ownership, Setting};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 /// The switch of every model.
 pub(crate) const SWITCH: Dpid = Dpid(7);
-const BOOT: u64 = 1;
 
 /// Who owns the switch, entry by entry.
 #[derive(Clone, Debug)]
@@ -21,10 +21,11 @@ pub(crate) struct Log {
     entries: Arc<Vec<View>>,
     /// The state before the first entry, and after each.
     states: Arc<Vec<Arc<Ownership>>>,
-    id: MigrationId,
+    /// The migration that every model is about.
+    pub(crate) id: MigrationId,
     /// The token that was reserved for it.
-    reserved: Token,
-    /// Stands for both of the above where states are compared: they are long, and change seldom.
+    pub(crate) reserved: Token,
+    /// Stands for the state and the entries where states are compared: they are long, and change seldom.
     digest: u64,
 }
 
@@ -60,10 +61,8 @@ impl Log {
         let mut past = Past(Ownership::default());
         past.apply(Op::Raise(Level::NEWEST));
         // Copies have a model of their own, which also brings candidates in step.
-        let changes = vec![Setting::Delivery(Delivery::BestEffort)];
-        past.apply(Op::Set { changes, reason: String::new() });
-        let changes = vec![Setting::Standbys(state::StandbyLimit::All)];
-        past.apply(Op::Set { changes, reason: String::new() });
+        past.apply(set(Setting::Delivery(Delivery::BestEffort)));
+        past.apply(set(Setting::Standbys(state::StandbyLimit::All)));
         let exchange = protocol.table().exchange;
         let nodes: Vec<NodeId> = (0..=candidates).map(node_id).collect();
         let first = if exchange.target_was_equal || exchange.target_is_equal { 1 } else { 0 };
@@ -78,28 +77,14 @@ impl Log {
         }
         let before = Arc::new(past.0.clone());
         let finishes = scenario.backlog == Some(super::Backlog::IsFinished);
-        let id = past.open(
-            if finishes { Op::OpenFinishing } else { Op::Open },
-            protocol,
-            rule,
-            nodes[1..].to_vec(),
-        );
+        let open = if finishes { Op::OpenFinishing } else { Op::Open };
+        let id = past.open(open, protocol, rule, nodes[1..].to_vec());
         let reserved = past.0.migrations()[&id].token;
         let (ownership, entries) = (Arc::new(past.0), Arc::default());
         let states = Arc::new(vec![before]);
         let mut log = Self { ownership, entries, states, id, reserved, digest: 0 };
         log.note();
         log
-    }
-
-    /// Returns the migration that every model is about.
-    pub(crate) fn id(&self) -> MigrationId {
-        self.id
-    }
-
-    /// Returns the token that was reserved for it.
-    pub(crate) fn reserved(&self) -> Token {
-        self.reserved
     }
 
     pub(crate) fn migration(&self) -> &Migration {
@@ -136,8 +121,7 @@ impl Log {
 
     /// Carries a command out; a refusal is as good as an answer: the entry that it lost against is here.
     pub(crate) fn apply(&mut self, op: Op) {
-        let ownership = Arc::make_mut(&mut self.ownership);
-        let _ = ownership.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
+        let _ = Arc::make_mut(&mut self.ownership).apply(command(op));
         self.note();
     }
 
@@ -154,8 +138,7 @@ impl Log {
 
     /// Tells of a session that came back after all.
     pub(crate) fn session_up(&mut self, node: usize, seen: GenerationId) {
-        let (node, up) = (node_id(node), vec![(SWITCH, seen).into()]);
-        self.apply(Op::Connected { node, boot: BOOT, up, down: Vec::new() });
+        self.apply(connected(node_id(node), SWITCH, seen));
     }
 
     fn note(&mut self) {
@@ -192,17 +175,15 @@ struct Past(Ownership);
 
 impl Past {
     fn apply(&mut self, op: Op) -> Done {
-        let reply = self.0.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
-        reply.result.expect("what happened before was allowed")
+        self.0.apply(command(op)).result.expect("what happened before was allowed")
     }
 
     /// Registers `nodes`, all with a session, and gives the switch to `owner`.
     fn register(&mut self, nodes: &[NodeId], owner: NodeId) {
         let others = nodes.iter().copied().filter(|node| *node != owner);
         for node in [owner].into_iter().chain(others) {
-            self.apply(Op::Register { node, boot: BOOT, addresses: Default::default() });
-            let up = vec![(SWITCH, GenerationId(0)).into()];
-            self.apply(Op::Connected { node, boot: BOOT, up, down: Vec::new() });
+            self.apply(register(node));
+            self.apply(connected(node, SWITCH, GenerationId(0)));
         }
     }
 

@@ -4,6 +4,7 @@ use super::driver::{Driver, DriverState};
 use super::log::SWITCH;
 use super::switch::Effect;
 use crate::answering::Answering;
+use crate::fixtures::{self, packet_in};
 use crate::shared::Shared;
 use bytes::Bytes;
 use migration::engine::{self, Engine, Side, Terms};
@@ -12,11 +13,11 @@ use migration::protocol::{Fact, Table};
 use migration::{AbortReason, NodeId, Token};
 use openflow::channel::SwitchInfo;
 use openflow::{
-    BufferId, Capabilities, Desc, ErrorCode, ErrorMessage, FlowRemoved, FlowRemovedReason, Frame,
-    GenerationId, Match, Message, MultipartReply, MultipartReplyBody, PacketIn, PacketInReason,
-    PacketOut, PortNo, Role, RoleReason, RoleRequest, RoleStatus, TableId, Version, Xid, key,
+    Desc, ErrorCode, ErrorMessage, FlowRemoved, FlowRemovedReason, Frame, GenerationId, Match,
+    Message, MultipartReply, MultipartReplyBody, PacketOut, PortNo, Role, RoleReason, RoleRequest,
+    RoleStatus, TableId, Version, Xid,
 };
-use seat::{Body, HandOver, Marker, Party, Seat, Settings, Timer};
+use seat::{Body, HandOver, Marker, Party, Seat, Timer};
 use state::Ownership;
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -312,18 +313,10 @@ impl Node {
 
     /// Has a session again, as `EQUAL`, and does what the log says, as far as it has read.
     pub(crate) fn connect(&mut self, generation: Option<Token>, setting: Setting<'_>) -> Outputs {
-        let info = SwitchInfo {
-            dpid: SWITCH,
-            version: Version::V1_3,
-            auxiliary_id: 0,
-            n_tables: 1,
-            capabilities: Capabilities::empty(),
-            role: Role::Equal,
-            generation_id: Some(generation.map_or(GenerationId::UNDEFINED, Into::into)),
-            ports: Vec::new(),
-        };
-        let settings =
-            Settings { held: HELD, table: TableId(0), may_meter: false, has_guest: false };
+        let generation_id = Some(generation.map_or(GenerationId::UNDEFINED, Into::into));
+        let usual = fixtures::switch(Version::V1_3);
+        let info = SwitchInfo { dpid: SWITCH, generation_id, ports: Vec::new(), ..usual };
+        let settings = fixtures::settings(HELD);
         let mut driver = Driver::new(&mut self.kept, setting);
         self.seat = Some(Shared::new(Seat::new(&mut driver, info, Answering, settings)));
         let mut outputs = driver.outputs;
@@ -540,18 +533,6 @@ impl Outputs {
 fn number_of(packet: u8) -> Bytes {
     const NUMBERS: [u8; 8] = [0, 1, 2, 3, 4, 5, 6, 7];
     Bytes::from_static(&NUMBERS[usize::from(packet)..][..1])
-}
-
-fn packet_in(in_port: PortNo, data: Bytes) -> PacketIn {
-    PacketIn {
-        buffer_id: BufferId::NO_BUFFER,
-        total_len: data.len() as u16,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
-        cookie: 0,
-        fields: Match::any().with(key::IN_PORT, in_port),
-        data,
-    }
 }
 
 /// Returns the marker of `of`, as the switch sends it back.

@@ -456,8 +456,7 @@ impl World {
         let taken = self.proposals.iter().nth(place).cloned();
         let (n, proposal) = taken.expect("the move was offered");
         self.proposals.remove(&(n, proposal.clone()));
-        let id = self.log.id();
-        let token = self.log.reserved();
+        let Log { id, reserved: token, .. } = self.log;
         self.log.apply(match proposal {
             Proposal::Commit { winner } => Op::Commit { id, token, winner },
             Proposal::Abort(reason) => Op::Abort { id, reason },
@@ -525,7 +524,7 @@ impl World {
             Fault::ProposalsLost => self.proposals.clear(),
             Fault::Cancelled => {
                 let reason = AbortReason::Cancelled(String::new());
-                self.log.apply(Op::Abort { id: self.log.id(), reason });
+                self.log.apply(Op::Abort { id: self.log.id, reason });
             }
             Fault::Diverged(n) => {
                 // A source that has lost its role has not heard everything since, and the model has no copies.
@@ -614,7 +613,7 @@ impl World {
 fn setting<'a>(log: &'a Log, scenario: &Scenario, read: usize) -> Setting<'a> {
     Setting {
         state: log.state_after(read),
-        terms: Terms { token: log.reserved(), ..Terms::of(log.id(), log.migration()) },
+        terms: Terms { token: log.reserved, ..Terms::of(log.id, log.migration()) },
         table: scenario.table(),
         is_draft: scenario.draft.is_some(),
         flaw: scenario.flaw,

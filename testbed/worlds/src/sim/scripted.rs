@@ -4,7 +4,9 @@ use super::event_queue::Micros;
 use super::node::Node;
 use super::session::{Config, Effect, Io, Session};
 use super::workload::Workload;
+use crate::fixtures::set;
 use bytes::Bytes;
+use migration::delivery::Delivery;
 use migration::gate::Limit;
 use migration::{Migration, MoveRequest, NodeId, Protocol, Rule};
 use network::declared::{Status, Target};
@@ -12,7 +14,7 @@ use network::{AppEvent, PolicyChange};
 use openflow::framing::Frames;
 use openflow::{ErrorCode, ErrorMessage, FlowMod, Frame, Hello, Message, Version, Xid};
 use seat::{Body, HandOver};
-use state::{Command, Level, Op, Ownership, Succession};
+use state::{Command, Level, Op, Ownership, Setting, Succession};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -110,8 +112,7 @@ impl Scripted {
         };
         cluster.append(Op::Raise(Level::NEWEST));
         // Without bundles and their cursor, every write is one of the tables.
-        let changes = vec![state::Setting::Delivery(migration::delivery::Delivery::AtLeastOnce)];
-        cluster.append(Op::Set { changes, reason: String::new() });
+        cluster.append(set(Setting::Delivery(Delivery::AtLeastOnce)));
         cluster.settle();
         cluster
     }

@@ -1,6 +1,7 @@
 //! Nodes and two switches with random delays. The log always has a leader, so every crash is one that `exactly-once` covers.
 
 use super::historian::{HEADER, Historian, MISTAKE, ORDERED};
+use crate::fixtures;
 use crate::seeded::Seeded;
 use crate::sim::apps::{NAMES, Process};
 use crate::sim::event_queue::{EventQueue, Micros};
@@ -14,7 +15,7 @@ use migration::delivery::Delivery;
 use migration::{MoveRequest, NodeId, Protocol};
 use network::declared::cookie;
 use openflow::{Dpid, PortNo, Version, ofctl};
-use state::{AppWrite, Command, Level, Op, Ownership, Setting};
+use state::{AppWrite, Level, Op, Ownership, Setting};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use vswitch::{ConnectionId, Output, Switch};
@@ -87,8 +88,7 @@ impl Network {
             record,
         };
         network.append(Op::Raise(Level::NEWEST));
-        network
-            .append(Op::Set { changes: vec![Setting::Delivery(delivery)], reason: String::new() });
+        network.append(fixtures::set(Setting::Delivery(delivery)));
         (0..network.nodes.len()).for_each(|node| network.after(100_000, move |it| it.start(node)));
         network.after(200_000, Self::round);
         network
@@ -149,16 +149,13 @@ impl Network {
                 let to = (self.owner(switch) + 1 + self.rng.below(2)) % self.nodes.len();
                 let exact = Vec::from_iter(Protocol::ALL.into_iter().filter(|it| it.is_exact()));
                 let protocol = exact[self.rng.below(exact.len())];
-                let (dpid, candidates, (rule, reason)) =
-                    (self.switches[switch].dpid(), vec![self.nodes[to].id], Default::default());
                 self.append(Op::Open(MoveRequest {
-                    dpid,
-                    candidates,
+                    dpid: self.switches[switch].dpid(),
+                    candidates: vec![self.nodes[to].id],
                     protocol,
-                    rule,
-                    reason,
                     deadline_ms: 1_000,
                     nonce: self.queue.now(),
+                    ..MoveRequest::default()
                 }));
             }
             Incident::KillNode(switch) => self.kill(self.owner(switch)),
@@ -225,7 +222,7 @@ impl Network {
     }
 
     fn append(&mut self, op: Op) {
-        let command = Command { actor: String::new(), at_ms: 0, origin: None, op };
+        let command = fixtures::command(op);
         for node in 0..self.nodes.len() {
             let command = command.clone();
             self.send(End::Log, End::Node(node), move |it| {

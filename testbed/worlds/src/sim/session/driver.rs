@@ -3,7 +3,7 @@
 use super::io::{Effect, Io, Kind, Place, Stamp};
 use super::node::GuestLink;
 use super::{Config, Mutant, Timer};
-use crate::keyless::keyring;
+use crate::fixtures::keyring;
 use crate::numbered::Numbered;
 use crate::seeded::Seeded;
 use crate::sim::event_queue::Micros;

@@ -36,6 +36,7 @@ use super::session::Stamp;
 use super::switch::Switch;
 use super::trace::Trace;
 use super::{Activity, Outcome, Scenario, Tally, Workload};
+use crate::fixtures::{command, set};
 use crate::seeded::Seeded;
 use apps::AppRun;
 use baton_app::protocol::{Input, Reply};
@@ -46,7 +47,7 @@ use migration::gate::Limit;
 use openflow::{Dpid, Frame};
 use operator::Operator;
 use seat::HandOver;
-use state::{Command, Level, Op, Setting};
+use state::{Level, Op, Setting};
 use std::collections::BTreeMap;
 use vswitch::{ConnectionId, FOREIGN_MASTER};
 use wires::{Connection, Stream};
@@ -262,16 +263,13 @@ impl World {
 
     fn begin(&mut self) {
         self.elect();
-        let (op, actor) = (Op::Raise(Level::NEWEST), String::new());
-        self.append(Command { actor, at_ms: 0, origin: None, op });
+        self.append(command(Op::Raise(Level::NEWEST)));
         if self.scenario.delivery != Delivery::ExactlyOnce {
-            let changes = vec![Setting::Delivery(self.scenario.delivery)];
-            let (op, actor) = (Op::Set { changes, reason: String::new() }, String::new());
-            self.append(Command { actor, at_ms: 0, origin: None, op });
+            self.append(command(set(Setting::Delivery(self.scenario.delivery))));
         }
         if self.scenario.workload == Workload::Pipeline {
             for op in self.draw_rules() {
-                self.append(Command { actor: String::new(), at_ms: 0, origin: None, op });
+                self.append(command(op));
             }
         }
         for id in self.node_ids() {
@@ -361,10 +359,10 @@ impl World {
     /// Returns the node whose process the event happens to.
     fn process_of(&self, event: &Event) -> Option<NodeId> {
         match event {
-            Event::Accept(by) | Event::EndAtNode(by) | Event::Wake(by) => {
-                Some(self.connection(*by).node)
-            }
-            Event::ToNode { by, .. } => Some(self.connection(*by).node),
+            Event::Accept(by)
+            | Event::EndAtNode(by)
+            | Event::Wake(by)
+            | Event::ToNode { by, .. } => Some(self.connection(*by).node),
             Event::Nudge { node, .. }
             | Event::Reply { node, .. }
             | Event::Apply { node, .. }
