@@ -37,8 +37,8 @@ struct Debt {
 }
 
 impl Ledger {
-    /// Returns the number of the next packet-in.
-    pub(super) fn next_number(&self) -> u64 {
+    /// Returns how many packet-ins were raised, which is the number of the next one.
+    pub(super) fn raised(&self) -> u64 {
         self.history.next_number()
     }
 
@@ -77,7 +77,7 @@ impl Ledger {
     ) {
         let me = 1 << node.0;
         if heir.is_none() {
-            self.lost_before.insert(node, self.next_number());
+            self.lost_before.insert(node, self.raised());
         }
         for (number, packet) in self.history.unanswered() {
             let debt = &mut self.debts[number as usize];
@@ -112,16 +112,7 @@ impl Ledger {
 
     /// Returns how many packet-ins have no answer.
     pub(super) fn lost(&self) -> u64 {
-        self.unanswered().count() as u64
-    }
-
-    /// Returns the packet-ins that have no answer so far.
-    pub(super) fn unanswered(&self) -> impl Iterator<Item = u64> {
-        self.history.unanswered().map(|(number, _)| number)
-    }
-
-    pub(super) fn raised(&self) -> u64 {
-        self.next_number()
+        self.history.unanswered().count() as u64
     }
 
     /// Returns packet-ins without an answer that a node owes one which is `sound` since they came.

@@ -186,9 +186,8 @@ impl Plan {
         let by_name = rng.one_in(2);
         let boundary = rng.pick(Boundary::value_variants()).filter(|_| by_name);
         let skip = match boundary {
-            Some(Boundary::Answer) => rng.number_below(40),
+            None | Some(Boundary::Answer) => rng.number_below(40),
             Some(_) => rng.number_below(2),
-            None => rng.number_below(40),
         };
         let mut fault = match rng.number_below(16) {
             0..=6 => Fault::Kill,

@@ -67,13 +67,14 @@ pub use scripted::{Scripted, Write};
 pub use trace::Trace;
 pub use workload::{Activity, Workload};
 
+use clap::Parser;
 use migration::Protocol;
 use migration::delivery::Delivery;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// What is simulated: all else is drawn from the seed.
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, Parser)]
 pub struct Scenario {
     /// Decides everything.
     #[arg(long, default_value_t = 1)]
@@ -85,7 +86,7 @@ pub struct Scenario {
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=27))]
     pub more_nodes: u64,
     /// Migrations of the run.
-    #[arg(long, default_value_t = MIGRATIONS)]
+    #[arg(long, default_value_t = 6)]
     pub migrations: u32,
     /// Most faults for each migration; with none, nothing may go wrong at all.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(0..=4))]
@@ -131,25 +132,7 @@ pub struct Scenario {
 
 impl Default for Scenario {
     fn default() -> Self {
-        Self {
-            seed: 1,
-            workload: Workload::default(),
-            more_nodes: 0,
-            migrations: MIGRATIONS,
-            faults: 2,
-            power_cuts: false,
-            everyday: false,
-            distance: false,
-            overload: false,
-            held_packets: None,
-            only: None,
-            protocol: None,
-            sparse: false,
-            even_protocols: false,
-            delivery: Delivery::default(),
-            mutant: None,
-            trace: false,
-        }
+        Self::parse_from(["sim"])
     }
 }
 
@@ -184,9 +167,6 @@ fn flag(name: &str, value: &impl clap::ValueEnum) -> String {
     let value = value.to_possible_value();
     value.map_or(String::new(), |value| format!(" --{name} {}", value.get_name()))
 }
-
-/// Migrations of a run, unless it is said otherwise.
-const MIGRATIONS: u32 = 6;
 
 /// What a run came to.
 #[derive(Debug)]

@@ -77,10 +77,9 @@ pub(super) struct Change {
 }
 
 impl Mutant {
-    /// Returns what `mutant` makes of what `engine` wants.
-    pub(super) fn change(mutant: Option<Self>, engine: &Engine, action: Action) -> Change {
+    /// Returns what it makes of what `engine` wants.
+    pub(super) fn change(self, engine: &Engine, action: Action) -> Change {
         let keep = |action| Change { actions: vec![action], event: None };
-        let Some(mutant) = mutant else { return keep(action) };
         let drop = Change { actions: Vec::new(), event: None };
         let but = |action, event| Change { actions: vec![action], event: Some(event) };
         let planned = Standing::Committed {
@@ -89,7 +88,7 @@ impl Mutant {
             keeper: Some(engine.terms().source),
             planned: true,
         };
-        match (mutant, engine.side(), &action) {
+        match (self, engine.side(), &action) {
             (Self::SourceGoesOnPastItsCut, Side::Source, Action::Gate(Order::Shadow))
             | (Self::TargetForgetsItsCut, Side::Target, Action::Gate(Order::Cut))
             | (Self::TargetDoesNotBuffer, Side::Target, Action::Gate(Order::Buffer))
@@ -134,10 +133,10 @@ impl Mutant {
         }
     }
 
-    /// Returns what `mutant` makes of what happens to `engine`.
-    pub(super) fn change_event(mutant: Option<Self>, engine: &Engine, event: Event) -> Event {
-        match (mutant, engine.side(), event) {
-            (Some(Self::SlowSourceGivenUp), Side::Target, Event::Timeout(Timer::Forward)) => {
+    /// Returns what it makes of what happens to `engine`.
+    pub(super) fn change_event(self, engine: &Engine, event: Event) -> Event {
+        match (self, engine.side(), event) {
+            (Self::SlowSourceGivenUp, Side::Target, Event::Timeout(Timer::Forward)) => {
                 said(engine.terms().source, PeerMessage::Nothing)
             }
             (_, _, event) => event,

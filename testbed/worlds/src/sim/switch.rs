@@ -8,7 +8,6 @@ use super::workload::Workload;
 use super::world::{GuestWatch, RulesWatch, StateWatch};
 use crate::numbered::Numbered;
 use crate::seeded::Seeded;
-use bytes::Bytes;
 use network::declared::cookie;
 use network::pipeline::Stage;
 use openflow::{Dpid, Message, PortNo, Version};
@@ -60,11 +59,10 @@ impl Switch {
         let inner = vswitch::Switch::new(dpid, 2).with_versions(&[version]);
         let has_pipeline = workload == Workload::Pipeline;
         let inner = if has_pipeline { inner.with_extensions() } else { inner };
-        let ledger = Ledger::default();
         Self {
             inner,
             version,
-            ledger,
+            ledger: Ledger::default(),
             rules: RulesWatch::default(),
             state: StateWatch::default(),
             guests: GuestWatch::default(),
@@ -100,9 +98,9 @@ impl Switch {
 
     /// Lets the next numbered packet come in; returns the connections on which it is sent.
     pub(super) fn raise(&mut self, now: Micros, out: &mut Vec<Output>) -> Vec<ConnectionId> {
-        let packet = Numbered { source: self.dpid().0, number: self.ledger.next_number() };
+        let packet = Numbered { source: self.dpid().0, number: self.ledger.raised() };
         let before = out.len();
-        self.inner.receive(PortNo(1), Bytes::from(packet.encode()), time(now), out);
+        self.inner.receive(PortNo(1), packet.encode().into(), Duration::from_micros(now), out);
         let asked = |output: &Output| match output {
             Output::Send { to, frame } if matches!(frame.message, Message::PacketIn(_)) => {
                 Some(*to)
@@ -110,20 +108,6 @@ impl Switch {
             _ => None,
         };
         out[before..].iter().filter_map(asked).collect()
-    }
-
-    pub(super) fn handle(
-        &mut self,
-        from: ConnectionId,
-        bytes: &Bytes,
-        now: Micros,
-        out: &mut Vec<Output>,
-    ) {
-        self.inner.handle(from, bytes, time(now), out);
-    }
-
-    pub(super) fn tick(&mut self, now: Micros, out: &mut Vec<Output>) {
-        self.inner.tick(time(now), out);
     }
 
     /// Returns a flow that no application and no user has asked for.
@@ -139,8 +123,4 @@ impl Switch {
                 && !is_workloads
         })
     }
-}
-
-fn time(now: Micros) -> Duration {
-    Duration::from_micros(now)
 }

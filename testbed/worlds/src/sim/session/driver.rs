@@ -145,7 +145,7 @@ impl Driver<'_, '_> {
             }
             _ => {}
         }
-        Some(Mutant::change_event(self.io.mutant, engine, event))
+        Some(event)
     }
 }
 
@@ -407,16 +407,16 @@ impl seat::Io for Driver<'_, '_> {
         event: engine::Event,
         actions: &mut Vec<engine::Action>,
     ) {
-        if self.io.mutant.is_none() {
+        let Some(mutant) = self.io.mutant else {
             engine.handle(event, actions);
             return self.note_token(engine);
-        }
+        };
         let Some(event) = self.disturb(engine, event) else { return };
         let mut wanted = Vec::new();
-        engine.handle(event, &mut wanted);
+        engine.handle(mutant.change_event(engine, event), &mut wanted);
         self.note_token(engine);
         for action in wanted {
-            let change = Mutant::change(self.io.mutant, engine, action);
+            let change = mutant.change(engine, action);
             actions.extend(change.actions);
             if let Some(event) = change.event {
                 self.run(engine, event, actions);

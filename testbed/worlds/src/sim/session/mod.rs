@@ -16,7 +16,7 @@ use super::workload::Workload;
 use crate::answering::Answering;
 use crate::numbered::Numbered;
 use baton_app::protocol::Reply;
-use driver::{Driver, DriverState};
+use driver::{Driver, DriverState, encode};
 use guest::{State, Timeouts};
 use migration::gate::{Limit, Mode};
 use network::Forwarding;
@@ -113,7 +113,7 @@ pub(super) enum Timer {
     Guest(GuestTimer),
 }
 
-const CHANNEL_TIME: Micros = 5_000_000;
+const CHANNEL_TIME: Duration = Duration::from_secs(5);
 /// The defaults of a node's configuration.
 const GUEST_TIMEOUTS: Timeouts =
     Timeouts { timeout: Duration::from_millis(600), warm_up: Duration::from_secs(1) };
@@ -314,12 +314,12 @@ impl Session {
         for action in actions {
             match action {
                 channel::Action::Deliver(frame) => self.deliver(io, frame),
-                channel::Action::Send(frame) => io
-                    .out
-                    .push(Effect::Write { bytes: driver::encode(&frame), stamp: Stamp::default() }),
+                channel::Action::Send(frame) => {
+                    io.out.push(Effect::Write { bytes: encode(&frame), stamp: Stamp::default() })
+                }
                 channel::Action::SetTimer(timer) => {
-                    self.kept.timers.insert(Timer::Channel(timer), io.now + CHANNEL_TIME);
-                    io.out.push(Effect::Wake(io.now + CHANNEL_TIME));
+                    Driver { io, kept: &mut self.kept }
+                        .wake_after(Timer::Channel(timer), CHANNEL_TIME);
                 }
                 channel::Action::ClearTimer(timer) => {
                     self.kept.timers.remove(&Timer::Channel(timer));
@@ -386,7 +386,5 @@ impl Session {
 
 /// Takes out a timer that has run out.
 fn expired(timers: &mut BTreeMap<Timer, Micros>, now: Micros) -> Option<Timer> {
-    let timer = timers.iter().find(|(_, at)| **at <= now).map(|(timer, _)| *timer)?;
-    timers.remove(&timer);
-    Some(timer)
+    timers.extract_if(.., |_, at| *at <= now).next().map(|(timer, _)| timer)
 }

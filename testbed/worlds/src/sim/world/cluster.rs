@@ -205,8 +205,7 @@ impl World {
 
     pub(super) fn elect(&mut self) {
         let now = self.now();
-        let there = self.nodes.iter().filter(|node| node.reaches_log(now)).map(|node| node.id);
-        let Some(leader) = self.rng.pick(&there.collect::<Vec<_>>()) else { return };
+        let Some(leader) = self.pick_node() else { return };
         self.log.elect(leader);
         let term = self.log.term;
         self.trace.say(now, || format!("log: node {leader} leads term {term}"));
@@ -214,6 +213,12 @@ impl World {
         self.node_mut(leader).tenure = Some(Tenure { inherited, ..Tenure::new(term, now) });
         self.node_mut(leader).watch = Watch::default();
         self.queue.after(PLACEMENT_EVERY, Event::Placement { node: leader, term });
+    }
+
+    /// Draws one of the nodes that reach the log.
+    pub(super) fn pick_node(&mut self) -> Option<NodeId> {
+        let there = self.nodes.iter().filter(|node| node.reaches_log(self.queue.now()));
+        self.rng.pick(&Vec::from_iter(there.map(|node| node.id)))
     }
 
     // Leases.

@@ -108,8 +108,7 @@ impl World {
         let Some(request) = self.draw_request(switch) else {
             return self.queue.after(20_000, Event::Operator(switch));
         };
-        let lives = self.nodes.iter().filter(|node| node.reaches_log(now)).map(|node| node.id);
-        let Some(asked) = self.rng.pick(&lives.collect::<Vec<_>>()) else {
+        let Some(asked) = self.pick_node() else {
             return self.queue.after(20_000, Event::Operator(switch));
         };
         let last = self.log.truth.migrations().last_key_value().map(|(&id, _)| id);

@@ -35,10 +35,7 @@ impl World {
     }
 
     pub(super) fn change_rules(&mut self) {
-        let now = self.now();
-        let lives = self.nodes.iter().filter(|node| node.reaches_log(now)).map(|node| node.id);
-        let asked = self.rng.pick(&lives.collect::<Vec<_>>());
-        if let Some(asked) = asked.filter(|_| self.done_at.is_none()) {
+        if let Some(asked) = self.pick_node().filter(|_| self.done_at.is_none()) {
             for op in self.draw_rules() {
                 self.propose(asked, op, Proposer::Operator);
             }

@@ -24,13 +24,11 @@ impl World {
     /// All operators are done: looks whether the world has come to rest, and whether it answers.
     pub(super) fn settle(&mut self) {
         let now = self.now();
-        if let Some((firsts, due)) = self.trial.take() {
+        if let Some((firsts, due)) = self.trial.clone() {
             if now < due {
-                self.trial = Some((firsts, due));
                 return self.queue.at(due, Event::Settle);
             }
             if self.is_retiming() && now < due + REST_LIMIT {
-                self.trial = Some((firsts, due));
                 return self.queue.after(LOOK_EVERY, Event::Settle);
             }
             return self.end_trial(&firsts);
@@ -60,7 +58,7 @@ impl World {
     }
 
     fn begin_trial(&mut self) {
-        let firsts = self.switches.iter().map(|switch| switch.ledger.next_number()).collect();
+        let firsts = self.switches.iter().map(|switch| switch.ledger.raised()).collect();
         for switch in 0..self.switches.len() {
             self.switches[switch].raises = false;
             for _ in 0..TRIAL {
@@ -77,7 +75,7 @@ impl World {
         self.over = true;
         for (switch, &first) in firsts.iter().enumerate() {
             let ledger = &self.switches[switch].ledger;
-            let raised = ledger.next_number() - first;
+            let raised = ledger.raised() - first;
             let amiss = ledger.first_amiss_from(first);
             match self.scenario.workload {
                 // No packet gets through a pipeline that the switch does not run.

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use migration::NodeId;
 use openflow::{AsyncKind, Dpid, ErrorCode, ErrorMessage, Frame, Message};
 use seat::HandOver;
+use std::time::Duration;
 use vswitch::oracle::{self, Harm, Recipients, Span};
 use vswitch::{Change, ConnectionId, FOREIGN_MASTER, Output};
 
@@ -127,8 +128,7 @@ impl World {
             seed: Seeded::of(self.scenario.seed, &[by.0]).bits(),
         };
         let mut effects = Vec::new();
-        let mut io = self.io(node, &mut effects);
-        let session = Session::open(&mut io, config);
+        let session = Session::open(&mut self.io(node, &mut effects), config);
         self.node_mut(node).sessions.insert(by, session);
         self.perform(node, Some(by), effects);
     }
@@ -158,7 +158,7 @@ impl World {
         let connection = self.connection_mut(by);
         connection.has_masks = connection.has_masks
             || Frame::decode(bytes).is_ok_and(|it| matches!(it.message, Message::SetAsync(_)));
-        self.switches[switch].handle(by, bytes, now, &mut out);
+        self.switches[switch].inner.handle(by, bytes, Duration::from_micros(now), &mut out);
         for output in &out {
             if let Output::Changed { by, what } = output {
                 self.book(switch, *by, what, stamp);
@@ -302,7 +302,7 @@ impl World {
         if asked.is_empty() {
             ledger.unheard += 1;
         } else {
-            let number = ledger.next_number();
+            let number = ledger.raised();
             self.trace.say(now, || {
                 format!("switch {}: packet-in {number} to {:?}", switch + 1, recipients.numbers())
             });
@@ -313,7 +313,7 @@ impl World {
 
     pub(super) fn switch_tick(&mut self, switch: usize) {
         let (now, mut out) = (self.now(), Vec::new());
-        self.switches[switch].tick(now, &mut out);
+        self.switches[switch].inner.tick(Duration::from_micros(now), &mut out);
         self.emit(switch, out);
         self.queue.after(SWITCH_TICK_EVERY, Event::SwitchTick(switch));
     }
@@ -372,8 +372,7 @@ impl World {
         }
         let Some(mut session) = self.node_mut(node).sessions.remove(&by) else { return };
         let mut effects = Vec::new();
-        let mut io = self.io(node, &mut effects);
-        f(&mut session, &mut io);
+        f(&mut session, &mut self.io(node, &mut effects));
         self.node_mut(node).sessions.insert(by, session);
         self.perform(node, Some(by), effects);
     }
@@ -400,56 +399,46 @@ impl World {
     }
 
     fn carry_out(&mut self, node: NodeId, by: Option<ConnectionId>, effect: Effect) {
-        match (effect, by) {
-            (Effect::Write { bytes, stamp }, Some(by)) => self.write(by, bytes, stamp),
-            (Effect::Close, Some(by)) => self.end_at_node(by),
-            (Effect::Wake(at), Some(by)) => self.queue.at(at, Event::Wake(by)),
-            (Effect::Nudge, Some(by)) => {
-                let dpid = self.switches[self.connection(by).switch].dpid();
-                self.nudge_soon(node, dpid);
+        let now = self.now();
+        match (effect, by.map(|by| (by, self.connection(by).switch))) {
+            (Effect::Write { bytes, stamp }, Some((by, _))) => self.write(by, bytes, stamp),
+            (Effect::Close, Some((by, _))) => self.end_at_node(by),
+            (Effect::Wake(at), Some((by, _))) => self.queue.at(at, Event::Wake(by)),
+            (Effect::Nudge, Some((_, switch))) => {
+                self.nudge_soon(node, self.switches[switch].dpid())
             }
-            (Effect::Heard { number, disposition }, Some(by)) => {
-                let switch = self.connection(by).switch;
+            (Effect::Heard { number, disposition }, Some((_, switch))) => {
                 self.switches[switch].ledger.heard(number, node, disposition);
-                self.trace.say(self.queue.now(), || {
-                    format!(
-                        "node {node}: packet-in {number} of switch {} {disposition:?}",
-                        switch + 1
-                    )
+                let switch = switch + 1;
+                self.trace.say(now, || {
+                    format!("node {node}: packet-in {number} of switch {switch} {disposition:?}")
                 });
             }
             (Effect::Replayed(count), _) => {
                 self.tally.replayed += count as u64;
-                self.trace
-                    .say(self.queue.now(), || format!("node {node} replays {count} packet-ins"));
+                self.trace.say(now, || format!("node {node} replays {count} packet-ins"));
             }
-            (Effect::Gap, Some(by)) => {
-                let switch = self.connection(by).switch;
+            (Effect::Gap, Some((_, switch))) => {
                 let ledger = &mut self.switches[switch].ledger;
                 ledger.gaps += 1;
-                ledger.reports.push(Span::at(self.queue.now()));
-                self.trace.say(self.queue.now(), || format!("node {node} reports a gap"));
+                ledger.reports.push(Span::at(now));
+                self.trace.say(now, || format!("node {node} reports a gap"));
             }
-            (Effect::StaleState, Some(by)) => {
-                let switch = self.connection(by).switch;
-                self.switches[switch].state.reports.push(Span::at(self.queue.now()));
+            (Effect::StaleState, Some((_, switch))) => {
+                self.switches[switch].state.reports.push(Span::at(now));
                 self.count(Activity::StateStale);
-                self.trace.say(self.queue.now(), || format!("node {node} reports stale state"));
+                self.trace.say(now, || format!("node {node} reports stale state"));
             }
-            (Effect::Overflowed, Some(by)) => {
-                let switch = self.connection(by).switch;
-                self.switches[switch].ledger.reports.push(Span::at(self.queue.now()));
+            (Effect::Overflowed, Some((_, switch))) => {
+                self.switches[switch].ledger.reports.push(Span::at(now));
             }
-            (Effect::Guest(event), Some(by)) => {
-                self.book_guest(self.connection(by).switch, node, event);
-            }
+            (Effect::Guest(event), Some((_, switch))) => self.book_guest(switch, node, event),
             (Effect::AskApp { app, connection, input }, _) => {
                 self.send_to_app(AppRun { node, app, connection }, input);
             }
             (Effect::Count(activity), _) => self.count(activity),
             (Effect::Violation(what), _) => self.violate(what),
-            (Effect::Lost { heir, handed_over }, Some(by)) => {
-                let switch = self.connection(by).switch;
+            (Effect::Lost { heir, handed_over }, Some((_, switch))) => {
                 let sound_since = self.node(node).sound_since;
                 let ledger = &mut self.switches[switch].ledger;
                 ledger.forgive(node, heir, sound_since, &handed_over);
