@@ -1,7 +1,7 @@
 //! Declared flows, groups and meters, beside the pipeline.
 
 use super::*;
-use network::declared::{Declared, State, Target, cookie};
+use network::declared::{State, cookie};
 use openflow::{GroupId, GroupMod, MeterId, MeterMod, TableId};
 use worlds::sim::pipeline::dump;
 
@@ -138,12 +138,7 @@ fn a_foreign_flow_keeps_its_place() {
     let mut cluster = installed(denying(&[23]));
     ofctl(&mut cluster, flow("priority=100,udp,actions=output:1"));
     let flows = cluster.switch.flows().to_vec();
-    cluster.declare(Target::new(
-        1,
-        [Declared::new("udp", flow("priority=100,udp,actions=drop"))],
-        [],
-        [],
-    ));
+    cluster.declare(only("udp", flow("priority=100,udp,actions=drop")));
     cluster.run_for(SOON);
     assert_eq!(cluster.declared_states()[0].state, State::Taken);
     assert_eq!(cluster.switch.flows(), flows);
@@ -160,12 +155,7 @@ fn a_declared_table_miss_flow_takes_the_place_of_batons_while_it_is_declared() {
     for mut cluster in [reactive, installed(denying(&[23]))] {
         cluster.run_for(SECOND);
         let batons = table_miss(&cluster);
-        cluster.declare(Target::new(
-            1,
-            [Declared::new("miss", flow("priority=0,actions=drop"))],
-            [],
-            [],
-        ));
+        cluster.declare(only("miss", flow("priority=0,actions=drop")));
         cluster.run_for(SOON);
         assert!(cookie::is_declared(table_miss(&cluster)));
         cluster.take_writes();
@@ -182,12 +172,7 @@ fn the_pipeline_leaves_a_table_that_a_declared_flow_takes() {
     let mut cluster = installed(denying(&[23]));
     let table = of_stage(cluster.switch.flows(), Stage::Rules).next().unwrap().table_id;
     let flows = cluster.switch.flows().len();
-    cluster.declare(Target::new(
-        1,
-        [Declared::new("high", flow("udp,actions=drop").with_table(table))],
-        [],
-        [],
-    ));
+    cluster.declare(only("high", flow("udp,actions=drop").with_table(table)));
     cluster.run_for(SOON);
     let in_table = cluster.switch.flows().iter().filter(|flow| flow.table_id == table);
     assert_eq!(Vec::from_iter(in_table.cloned()), declared_flows(&cluster));

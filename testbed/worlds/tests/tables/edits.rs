@@ -2,7 +2,6 @@
 
 use super::*;
 use network::PolicyChange;
-use network::declared::{Declared, Target};
 use openflow::key;
 use worlds::sim::pipeline::dump;
 
@@ -87,8 +86,8 @@ fn a_stage_leaves_its_table_and_returns_in_one_step() {
     let mut cluster = numbered();
     let before = dump(&cluster.switch);
     let table = of_stage(cluster.switch.flows(), Stage::Rules).next().unwrap().table_id;
-    let mine = Declared::new("mine", flow("udp,actions=output:1").with_table(table));
-    for target in [Target::new(1, [mine], [], []), Target::new(2, [], [], [])] {
+    let mine = only("mine", flow("udp,actions=output:1").with_table(table));
+    for target in [mine, Target::new(2, [], [], [])] {
         let rules = of_stage(cluster.switch.flows(), Stage::Rules).count();
         cluster.declare(target);
         cluster.run_for(SOON);

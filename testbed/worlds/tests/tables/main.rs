@@ -10,6 +10,7 @@ mod pipeline;
 mod reactive;
 mod repairs;
 
+use network::declared::{Declared, Target};
 use network::pipeline::Stage;
 use network::rules::{Rule, RuleList, Verdict};
 use openflow::ofctl::{self, parse_flow};
@@ -55,6 +56,11 @@ fn denying(ports: &[u16]) -> RuleList {
 
 fn flow(text: &str) -> FlowMod {
     parse_flow(text, &()).unwrap()
+}
+
+/// Returns a first revision that declares only this flow.
+fn only(name: &str, flow: FlowMod) -> Target {
+    Target::new(1, [Declared::new(name, flow)], [], [])
 }
 
 /// Changes flows as `ovs-ofctl` does.

@@ -1,7 +1,7 @@
 //! The table-miss flow of reactive forwarding, and the meter of an overloaded switch.
 
 use super::*;
-use network::declared::{Setup, Target};
+use network::declared::Setup;
 use network::pipeline::flat;
 use network::{Mode, Policy, PolicyChange, Vlans};
 use openflow::{Action, Instruction, PortNo};
@@ -152,9 +152,7 @@ fn a_declared_flow_waits_for_no_tick() {
     for switch in switches() {
         let mut cluster = reactive(switch);
         let before = cluster.switch.flows().len();
-        let telnet =
-            network::declared::Declared::new("telnet", flow("priority=9,tcp,actions=drop"));
-        cluster.declare(Target::new(1, [telnet], [], []));
+        cluster.declare(only("telnet", flow("priority=9,tcp,actions=drop")));
         cluster.run_for(SECOND / 50);
         assert_eq!(cluster.switch.flows().len(), before + 1);
     }
