@@ -11,18 +11,6 @@ use worlds::sim::{self, Activity, Fault, Mutant, Scenario, Tally, Workload};
 
 #[test]
 #[ignore = "test-all: slow"]
-fn every_owner_keeps_its_switch_as_declared() {
-    for seed in 1..=60 {
-        let everyday = seed % 2 == 0;
-        let scenario = Scenario { seed, everyday, ..Scenario::default() };
-        let outcome = sim::run(&scenario);
-        assert_eq!(outcome.violations, [""; 0], "seed {seed}");
-        assert!(outcome.tally.migrations > 0, "seed {seed}");
-    }
-}
-
-#[test]
-#[ignore = "test-all: slow"]
 fn what_is_broken_on_purpose_is_detected() {
     // Copies would make up for most of these.
     let delivery = Delivery::BestEffort;

@@ -37,14 +37,16 @@ fn a_replaced_flow_is_back_soon() {
 }
 
 #[test]
-fn a_modified_flow_is_back_after_the_next_reading() {
-    let mut cluster = installed(denying(&[23]));
-    cluster.run_for(LONG);
-    let modification = at_place_of(&rule(&cluster), FlowModCommand::ModifyStrict);
-    ofctl(&mut cluster, modification.with_actions([Action::output(PortNo(1))]));
-    assert_ne!(dump(&cluster.switch), installation(denying(&[23])).objects);
-    cluster.run_for(LONG);
-    assert_repaired(&mut cluster);
+fn a_modified_flow_is_back_after_the_first_or_a_later_reading() {
+    for age in [Duration::ZERO, LONG] {
+        let mut cluster = installed(denying(&[23]));
+        cluster.run_for(age);
+        let modification = at_place_of(&rule(&cluster), FlowModCommand::ModifyStrict);
+        ofctl(&mut cluster, modification.with_actions([Action::output(PortNo(1))]));
+        assert_ne!(dump(&cluster.switch), installation(denying(&[23])).objects);
+        cluster.run_for(LONG);
+        assert_repaired(&mut cluster);
+    }
 }
 
 #[test]
@@ -59,16 +61,14 @@ fn a_flow_with_a_cookie_of_the_pipeline_that_is_not_wanted_goes() {
 #[test]
 fn deleted_meters_are_back_with_their_flows() {
     let mut cluster = installed(denying(&[23]));
-    let mut instructions = cluster.switch.flows().iter().flat_map(|flow| &flow.instructions);
-    let of_floods = instructions.find_map(|instruction| match instruction {
-        Instruction::Meter(meter) => Some(*meter),
-        _ => None,
-    });
-    for meter in [of_floods.unwrap(), MeterId::ALL] {
+    let (meters, flows) = (cluster.switch.meters(), cluster.switch.flows().to_vec());
+    for meter in meters.iter().map(|it| it.meter_id).chain([MeterId::ALL]) {
         cluster.send_as_outsider(Message::MeterMod(MeterMod::delete(meter))).unwrap();
         cluster.run_for(SOON);
         assert_eq!(dump(&cluster.switch), installation(denying(&[23])).objects, "{meter:?}");
-        assert!(!additions(&cluster.take_writes()).is_empty(), "its flows went with it");
+        let is_used = flows.iter().any(|it| it.instructions.contains(&Instruction::Meter(meter)));
+        let has_lost_flows = !additions(&cluster.take_writes()).is_empty();
+        assert_eq!(has_lost_flows, is_used || meter == MeterId::ALL, "{meter:?}");
     }
 }
 
@@ -111,23 +111,4 @@ fn each_modified_meter_gets_its_rate_back() {
         cluster.run_for(SOON);
         assert_eq!(cluster.switch.meters(), wanted);
     }
-}
-
-#[test]
-fn each_deleted_meter_comes_back() {
-    let mut cluster = installed(denying(&[23]));
-    for meter in cluster.switch.meters() {
-        cluster.send_as_outsider(Message::MeterMod(MeterMod::delete(meter.meter_id))).unwrap();
-        cluster.run_for(2 * LONG);
-        assert_eq!(cluster.switch.meters().len(), 2, "{meter:?}");
-    }
-}
-
-#[test]
-fn a_flow_that_is_modified_before_the_first_reading_is_repaired() {
-    let mut cluster = installed(denying(&[23]));
-    let modification = at_place_of(&rule(&cluster), FlowModCommand::ModifyStrict);
-    ofctl(&mut cluster, modification.with_actions([Action::output(PortNo(1))]));
-    cluster.run_for(3 * LONG);
-    assert!(dump(&cluster.switch) == installation(denying(&[23])).objects);
 }
