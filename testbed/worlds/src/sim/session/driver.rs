@@ -361,6 +361,11 @@ impl seat::Io for Driver<'_, '_> {
             SeatEvent::Gap(Gap::StaleState) | SeatEvent::StateLost(_) => {
                 self.io.out.push(Effect::StaleState)
             }
+            // The virtual switch has room for every flow, so the seat has sent something wrong.
+            SeatEvent::Gap(Gap::BundleRefused) => {
+                let what = format!("switch {} refuses a bundle of its owner", self.kept.dpid.0);
+                self.io.out.push(Effect::Violation(what));
+            }
             SeatEvent::AppFailed(app, why) => {
                 let what = format!("an event of application {app} has no effect: {why}");
                 self.io.out.push(Effect::Violation(what));
