@@ -64,6 +64,13 @@ fn a_seed_decides_everything(scale: u64) {
     }
 }
 
+#[test]
+fn the_seed_after_the_highest_is_zero() {
+    let first = Scenario { seed: u64::MAX, migrations: 1, ..Scenario::default() };
+    let outcome = campaign(&first, 2, |scenario, _| assert!(matches!(scenario.seed, u64::MAX | 0)));
+    assert_faultless(&outcome);
+}
+
 fn without_a_fault_each_packet_in_is_answered_once_and_in_order(scale: u64) {
     let outcome = run(70 * scale, Scenario { faults: 0, ..Scenario::default() });
     assert_faultless(&outcome);

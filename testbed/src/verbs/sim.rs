@@ -116,7 +116,7 @@ pub fn campaign(
     let work = || {
         let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
         for number in numbers.take_while(|number| *number < runs) {
-            let scenario = Scenario { seed: first.seed + number, ..first.clone() };
+            let scenario = Scenario { seed: first.seed.wrapping_add(number), ..first.clone() };
             let run = sim::run(&scenario);
             look(&scenario, &run);
             sum.lock().expect("no run panics").add(&scenario, run);
