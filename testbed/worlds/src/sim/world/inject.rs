@@ -75,7 +75,8 @@ impl World {
                 self.harm(victim, until);
             }
             Fault::CutOff => {
-                self.node_mut(victim).cut_off_until = until;
+                let node = self.node_mut(victim);
+                node.cut_off_until = node.cut_off_until.max(until);
                 self.harm(victim, until);
             }
             Fault::ChannelLost if self.hits_program(victim) => {
@@ -90,10 +91,10 @@ impl World {
                 }
                 self.lose_leader();
             }
-            Fault::QuorumLost => self.log.quorum_lost_until = until,
+            Fault::QuorumLost => self.log.quorum_lost_until = self.log.quorum_lost_until.max(until),
             Fault::Usurper => self.add_foreign_master(switch, until),
             Fault::SwitchAway => {
-                self.switches[switch].away_until = until;
+                self.switches[switch].away_until = self.switches[switch].away_until.max(until);
                 self.restart_switch(switch);
             }
             Fault::BarrierLate => {
