@@ -38,6 +38,12 @@ impl Operator {
         within(ANSWER, self.client(node).status(StatusRequest::default())).await
     }
 
+    /// Returns the same with a digest of the node's whole state.
+    pub(crate) async fn digest(&self, node: u64) -> Result<StatusReply, Status> {
+        let request = StatusRequest { digest: true, ..StatusRequest::default() };
+        within(READ, self.client(node).status(request)).await
+    }
+
     /// Returns every switch, as `node` reports it.
     pub(crate) async fn switches(
         &self,

@@ -32,24 +32,14 @@ pub(super) async fn wait(
     history: &History,
     limit: Duration,
 ) -> Result<Recovered, Failure> {
-    let mut recovery = wait_until("recovery", limit, async || {
+    wait_until("recovery", limit, async || {
         // A process that has ended by itself does not come back.
         if let Err(failure) = lab.cluster.check_alive() {
             return Ok(Err(failure));
         }
         Ok(Ok(check(lab, operator, history).await?))
     })
-    .await??;
-    let mut digests = BTreeMap::new();
-    for node in lab.cluster.ids() {
-        let status = lab.cluster.baton_at(node, &["status"]).await?.json;
-        let (applied, digest) = (status["applied"].as_u64().unwrap_or(0), status.get("digest"));
-        digests.insert(node, View { applied, digest: digest.cloned(), parts: BTreeMap::new() });
-    }
-    if replicas::are_level(&digests) {
-        recovery.wrong.extend(replicas::check(&digests));
-    }
-    Ok(recovery)
+    .await?
 }
 
 async fn check(lab: &Lab, operator: &Operator, history: &History) -> Result<Recovered, String> {
@@ -125,11 +115,11 @@ async fn view(
         parts.insert(format!("history of {dpid}"), json(&changes));
         histories.insert(dpid, changes);
     }
-    let applied = operator.status(node).await.map_err(failed)?.applied;
+    let StatusReply { applied, digest, .. } = operator.digest(node).await.map_err(failed)?;
     if applied != first {
         return Err(format!("node {node} applies entries still"));
     }
-    Ok((View { applied, digest: None, parts }, histories))
+    Ok((View { applied, digest, parts }, histories))
 }
 
 fn json(part: &impl Serialize) -> Value {

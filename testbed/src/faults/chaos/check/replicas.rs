@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 pub(crate) struct View {
     /// Last entry of the log that it has applied.
     pub applied: u64,
-    /// A digest of all of its state, where it tells one.
-    pub digest: Option<Value>,
+    /// A digest of all of its state.
+    pub digest: String,
     /// What it reports its state: by name of a part, as JSON.
     pub parts: BTreeMap<String, Value>,
 }
@@ -27,7 +27,7 @@ pub(crate) fn check(views: &BTreeMap<u64, View>) -> Vec<String> {
     for ((one, left), (other, right)) in views.iter().zip(views.iter().skip(1)) {
         if left.digest != right.digest {
             let (left, right) = (&left.digest, &right.digest);
-            wrong.push(format!("node {one} has the digest {left:?}, and node {other} {right:?}"));
+            wrong.push(format!("node {one} has the digest {left}, and node {other} {right}"));
         }
         let names = left.parts.keys().chain(right.parts.keys());
         let names: std::collections::BTreeSet<_> = names.collect();
@@ -46,7 +46,7 @@ mod tests {
 
     fn view(applied: u64, owner: u64) -> View {
         let parts = BTreeMap::from([("switches".to_owned(), Value::from(owner))]);
-        View { applied, digest: None, parts }
+        View { applied, digest: String::new(), parts }
     }
 
     #[test]
@@ -55,8 +55,7 @@ mod tests {
         assert!(are_level(&alike) && check(&alike).is_empty());
         let other = BTreeMap::from([(1, view(7, 2)), (2, view(7, 2)), (3, view(7, 1))]);
         assert_eq!(check(&other).len(), 1);
-        let digest = Some(Value::from("ab"));
-        let telling = View { digest, ..view(7, 2) };
+        let telling = View { digest: "ab".to_owned(), ..view(7, 2) };
         assert_eq!(check(&BTreeMap::from([(1, view(7, 2)), (2, telling)])).len(), 1);
         assert!(!are_level(&BTreeMap::from([(1, view(7, 2)), (2, view(8, 2))])));
     }
