@@ -229,8 +229,7 @@ async fn shedding_move(lab: &Lab) -> Verdict {
     lab.switches[0].set_rate(5_000);
     shed_more(lab, 100).await?;
     let (to, before) = (others(lab, master(&lab.switches[0])?)[0], shed(lab).await?);
-    let request = MigrateRequest { candidates: vec![node(lab, to).await?], ..erc() };
-    let reported = migrate(lab, to, request).await?.shed;
+    let reported = migrate(lab, to, move_to(lab, to, "erc").await?).await?.shed;
     Ok(ensure((1..=shed(lab).await? - before).contains(&reported), reported)?)
 }
 
@@ -313,13 +312,9 @@ async fn move_in_probes(lab: &Lab) -> Verdict {
     outlast_probes(lab, async |owner| {
         sleep(Duration::from_millis(100)).await;
         ensure(lab.switches[0].answered() == 0, "no packet-in has waited for the probes")?;
-        let marker = lab.switches[0].trap(|moment| moment.what == What::Marker, || {});
-        let delay_commit = async {
-            marker.await.expect("the switch runs");
-            // The source ticks within this time, and keeps its lease.
-            freeze_others(lab, owner, Duration::from_millis(110)).await;
-        };
-        tokio::join!(place(lab, others(lab, owner)[0]), delay_commit).0
+        // The source ticks within this time, and keeps its lease.
+        let delay_commit = freeze_others(lab, owner, Duration::from_millis(110));
+        place_with(lab, others(lab, owner)[0], delay_commit).await
     })
     .await
 }
@@ -472,12 +467,7 @@ async fn frozen_commit(lab: &Lab) -> Verdict {
     place(lab, source).await?;
     switch.set_rate(500);
     switch.answers(250).await?;
-    let marker = switch.trap(|moment| moment.what == What::Marker, || {});
-    let freeze = async {
-        marker.await.expect("the switch runs");
-        engine::freeze(frozen).await;
-    };
-    tokio::join!(place(lab, target), freeze).0?;
+    place_with(lab, target, engine::freeze(frozen)).await?;
     answered_once(&lab.switches).await?;
     let pause = Duration::from_micros(VirtualSwitch::verdict([switch]).longest_gap_us);
     let timing = consensus::Timing::default();
@@ -546,10 +536,9 @@ async fn full_gate(lab: &Lab) -> Verdict {
     // ElastiCon's target then gets dozens of packet-ins between its `EQUAL` and the commit.
     engine::with(|engine| engine.network.max_delay = Duration::from_millis(8)).await;
     let (switch, source) = (&lab.switches[0], master(&lab.switches[0])?);
-    let candidates = vec![node(lab, others(lab, source)[0]).await?];
+    let request = move_to(lab, others(lab, source)[0], "elasticon").await?;
     switch.set_rate(1_000);
     switch.answers(200).await?;
-    let request = MigrateRequest { candidates, protocol: "elasticon".to_owned(), ..erc() };
     assert_eq!(migrate(lab, source, request).await?.state, "aborted");
     switch.answers(200).await?;
     assert_eq!(master(switch)?, source);
@@ -574,13 +563,8 @@ async fn one_guest(lab: &Lab, mut random: Seeded) -> Verdict {
     let (mut moves, mut resets) = (0, 0);
     while moves < 100 {
         let target = others(lab, master(switch)?)[random.below(2)];
-        let protocol = ["erc", "elasticon", "direct"][random.below(3)].to_owned();
-        let moved = migrate(
-            lab,
-            target,
-            MigrateRequest { candidates: vec![node(lab, target).await?], protocol, ..erc() },
-        )
-        .await?;
+        let protocol = ["erc", "elasticon", "direct"][random.below(3)];
+        let moved = migrate(lab, target, move_to(lab, target, protocol).await?).await?;
         // A reset can cost a later move its invitation.
         if moved.state == "done" {
             moves += 1;
@@ -680,6 +664,12 @@ fn erc() -> MigrateRequest {
     MigrateRequest { dpid, protocol, rule, deadline_ms: 2_000, ..Default::default() }
 }
 
+/// Returns the request that moves the first switch to one machine.
+async fn move_to(lab: &Lab, to: MachineId, protocol: &str) -> Verdict<MigrateRequest> {
+    let (candidates, protocol) = (vec![node(lab, to).await?], protocol.to_owned());
+    Ok(MigrateRequest { candidates, protocol, ..erc() })
+}
+
 /// Returns the last news of a move.
 async fn migrate(lab: &Lab, asked: MachineId, request: MigrateRequest) -> Verdict<Migration> {
     let (mut news, mut last) = (lab.client(asked).migrate(request).await?.into_inner(), None);
@@ -691,9 +681,18 @@ async fn migrate(lab: &Lab, asked: MachineId, request: MigrateRequest) -> Verdic
 
 /// Moves the first switch.
 async fn place(lab: &Lab, to: MachineId) -> Verdict {
-    let request = MigrateRequest { candidates: vec![node(lab, to).await?], ..erc() };
-    let moved = migrate(lab, to, request).await?;
+    let moved = migrate(lab, to, move_to(lab, to, "erc").await?).await?;
     Ok(ensure(master(&lab.switches[0])? == to, moved)?)
+}
+
+/// Does the same, and awaits `fault` from the move's marker on.
+async fn place_with(lab: &Lab, to: MachineId, fault: impl Future<Output = ()>) -> Verdict {
+    let marker = lab.switches[0].trap(|moment| moment.what == What::Marker, || {});
+    let fault = async {
+        marker.await.expect("the switch runs");
+        fault.await;
+    };
+    tokio::join!(place(lab, to), fault).0
 }
 
 fn drain_request(node: u64) -> DrainNodeRequest {

@@ -1,13 +1,13 @@
 //! Scripts in which no process fails, but the network does.
 
-use super::{Verdict, answered_once, cut, erc, isolate, master, migrate, node, others, place};
+use super::{Verdict, answered_once, cut, isolate, master, migrate, move_to, others, place};
 use crate::cluster::{OPENFLOW_PORT, PEER_PORT};
 use crate::engine::{self, Damage, Loss, MachineId, now};
 use crate::lab::{Lab, SYNC_TIME, leader, node_at, poll, wait};
 use crate::programs::Tickets;
 use baton_lab::harness::switches::{Moment, What};
 use baton_lab::harness::{VirtualSwitch, ensure};
-use baton_proto::admin::{LeadNodeRequest, MigrateRequest, ShowSwitchRequest, StatusRequest};
+use baton_proto::admin::{LeadNodeRequest, ShowSwitchRequest, StatusRequest};
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -229,11 +229,7 @@ pub(super) async fn reset_move(lab: &Lab) -> Verdict {
     // The invitation is sent before the source has a new connection.
     for protocol in ["direct", "erc"] {
         let target = others(lab, master(switch)?)[0];
-        let request = MigrateRequest {
-            candidates: vec![node(lab, target).await?],
-            protocol: protocol.to_owned(),
-            ..erc()
-        };
+        let request = move_to(lab, target, protocol).await?;
         engine::with(move |engine| engine.network.reset(target, PEER_PORT)).await;
         sleep(Duration::from_millis(10)).await;
         assert_eq!(migrate(lab, master(switch)?, request).await?.state, "done");

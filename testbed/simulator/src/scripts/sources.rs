@@ -1,10 +1,11 @@
 //! Scripts in which the source of a move loses contact with its winner, or no longer hears its switch.
 
-use super::{Verdict, answered_once, cut, erc, master, migrate, node, others, place};
+use super::{
+    Verdict, answered_once, cut, erc, master, migrate, move_to, node, others, place, place_with,
+};
 use crate::cluster::{OPENFLOW_PORT, PEER_PORT};
 use crate::engine::{self, Damage, Loss, MachineId, now};
 use crate::lab::{Lab, leader};
-use baton_lab::harness::switches::What;
 use baton_lab::harness::{VirtualSwitch, ensure};
 use baton_proto::admin::{ChangeSettingsRequest, MigrateRequest};
 use std::time::Duration;
@@ -20,8 +21,7 @@ pub(super) async fn lost_invitation(lab: &Lab) -> Verdict {
     switch.set_rate(1_000);
     for (from, to) in [(one, other), (other, one)].repeat(2) {
         switch.answers(100).await?;
-        let candidates = vec![node(lab, to).await?];
-        let request = MigrateRequest { candidates, protocol: "direct".to_owned(), ..erc() };
+        let request = move_to(lab, to, "direct").await?;
         let lasts = Duration::from_millis(50);
         cut(from, to, PEER_PORT, now() + lasts).await;
         let reset = async {
@@ -41,7 +41,7 @@ pub(super) async fn dropped_invitation(lab: &Lab) -> Verdict {
     let (switch, third) = (&lab.switches[0], leader(&lab.whole().await?));
     let [from, to] = others(lab, third)[..] else { unreachable!("there are three nodes") };
     place(lab, from).await?;
-    let request = MigrateRequest { candidates: vec![node(lab, to).await?], ..erc() };
+    let request = move_to(lab, to, "erc").await?;
     switch.set_rate(100);
     switch.answers(50).await?;
     // The source gives up within this time, because its messages wait from the first move on. The winner does not.
@@ -70,9 +70,7 @@ pub(super) async fn deaf_source(lab: &Lab) -> Verdict {
     for _ in 0..4 {
         switch.answers(20).await?;
         let to = others(lab, master(switch)?)[0];
-        let candidates = vec![node(lab, to).await?];
-        let request = MigrateRequest { candidates, protocol: "erc-e2s-s2e".to_owned(), ..erc() };
-        let moved = migrate(lab, to, request).await?;
+        let moved = migrate(lab, to, move_to(lab, to, "erc-e2s-s2e").await?).await?;
         ensure(moved.window_us.is_some_and(|it| it < 50_000), moved)?;
         place(lab, others(lab, to)[0]).await?;
     }
@@ -81,10 +79,7 @@ pub(super) async fn deaf_source(lab: &Lab) -> Verdict {
 
 pub(super) async fn cut_off_source(lab: &Lab) -> Verdict {
     let switch = &lab.switches[0];
-    fail_at_marker(lab, async |from, to| {
-        cut(from, to, PEER_PORT, Duration::MAX).await;
-    })
-    .await?;
+    fail_at_marker(lab, async |from, to| cut(from, to, PEER_PORT, Duration::MAX).await).await?;
     answered_once(&lab.switches).await?;
     let report = VirtualSwitch::verdict([switch]);
     Ok(ensure((3_000_000..5_000_000).contains(&report.longest_gap_us), report)?)
@@ -111,12 +106,7 @@ async fn fail_at_marker(lab: &Lab, fault: impl AsyncFnOnce(MachineId, MachineId)
     place(lab, from).await?;
     switch.set_rate(100);
     switch.answers(50).await?;
-    let marker = switch.trap(|moment| moment.what == What::Marker, || {});
-    let fault = async {
-        marker.await.expect("the switch runs");
-        fault(from, to).await;
-    };
-    tokio::join!(place(lab, to), fault).0
+    place_with(lab, to, fault(from, to)).await
 }
 
 /// The other candidate is further from the source, and would lose otherwise.

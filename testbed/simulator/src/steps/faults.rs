@@ -265,14 +265,8 @@ impl Action {
         loses: Loss,
     ) {
         let (since, until) = (now(), now() + self.lasts);
-        let damage = Vec::from_iter(links.into_iter().map(|(from, to)| Damage {
-            from,
-            to,
-            port,
-            loses,
-            since,
-            until,
-        }));
+        let damage = |(from, to)| Damage { from, to, port, loses, since, until };
+        let damage = Vec::from_iter(links.into_iter().map(damage));
         engine::with(move |engine| engine.network.damage.extend(damage)).await;
         sleep(self.lasts).await;
     }
