@@ -9,9 +9,3 @@ mod lease;
 mod progress;
 mod replication;
 mod timing;
-
-/// Measurements: `cargo test --release -p consensus --test raft manual::NAME -- --ignored --nocapture`.
-mod manual {
-    mod growth;
-    mod throughput;
-}
