@@ -1,7 +1,6 @@
 //! The invariants. Each check is a pure function from observations to violations, and is tested with a hand-written violation.
 
 pub mod leases;
-pub mod linear;
 pub mod ownership;
 pub mod packets;
 pub mod replicas;

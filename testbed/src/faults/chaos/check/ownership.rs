@@ -15,49 +15,26 @@
 //! were called for.
 
 use super::super::history::{Entry, Event, Owned};
-use super::linear::{self, Model, Operation};
 use super::trail::Trail;
 use openflow::Dpid;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a client did to a switch, or saw of it.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Op {
+#[derive(Clone, Copy, Debug)]
+enum Op {
     /// Saw this owner and this token.
     Read(Option<u64>, u64),
     /// Brought about the change of this token.
     Change(u64),
 }
 
-/// The register of one switch.
-#[derive(Debug)]
-struct Register<'a> {
-    trail: &'a Trail,
-    /// Tokens of the changes that clients have brought about: no step of the cluster's own.
-    by_clients: BTreeSet<u64>,
-}
-
-impl Register<'_> {
-    /// Returns whether the cluster may go from one token to another without a client's migration.
-    fn is_free(&self, from: u64, to: u64) -> bool {
-        from >= to || self.by_clients.range(from + 1..=to).next().is_none()
-    }
-}
-
-impl Model for Register<'_> {
-    /// The token, which tells the owner.
-    type State = u64;
-    type Op = Op;
-
-    fn step(&self, &state: &u64, &op: &Op) -> Option<u64> {
-        match op {
-            Op::Read(owner, token) => {
-                let is_next = token == state || (token > state && self.is_free(state, token));
-                (is_next && self.trail.owner_at(token) == owner).then_some(token)
-            }
-            Op::Change(token) => (token > state && self.is_free(state, token - 1)).then_some(token),
-        }
-    }
+/// An operation, and when it may have taken effect.
+#[derive(Clone, Copy, Debug)]
+struct Operation {
+    called: u64,
+    /// `None` if its outcome is not known.
+    returned: Option<u64>,
+    op: Op,
 }
 
 /// Returns what is not linearizable in a history, or contradicts the audit trail; a line for each switch.
@@ -81,7 +58,9 @@ fn check_switch(dpid: Dpid, history: &[Entry], trail: &Trail) -> Vec<String> {
             Event::Migrate(asked) if asked.dpid == dpid => {
                 wrong.extend(trail.contradicts(asked));
                 let Some(change) = trail.effect_of(asked) else { continue };
-                by_clients.insert(change.token);
+                if !by_clients.insert(change.token) {
+                    wrong.push(format!("two migrations have brought about {change:?}"));
+                }
                 operations.push(Operation {
                     called: asked.called_us,
                     returned: asked.is_acknowledged().then_some(asked.returned_us),
@@ -91,11 +70,30 @@ fn check_switch(dpid: Dpid, history: &[Entry], trail: &Trail) -> Vec<String> {
             _ => {}
         }
     }
-    let register = Register { trail, by_clients };
-    if let Err(misfit) = linear::check(&register, 0, &operations) {
-        wrong.push(format!("not linearizable: {:?} fits nowhere", operations[misfit.index]));
+    if let Some(misfit) = misfit(operations, trail) {
+        wrong.push(format!("not linearizable: {misfit:?} fits nowhere"));
     }
     wrong.into_iter().map(|what| format!("switch {dpid}: {what}")).collect()
+}
+
+/// Returns a read of the wrong owner, or an operation that was called after a later one had returned.
+///
+/// Tokens only grow, so no order needs to be searched for: each change comes before the reads of its token.
+fn misfit(mut operations: Vec<Operation>, trail: &Trail) -> Option<Operation> {
+    operations.sort_by_key(|operation| match operation.op {
+        Op::Change(token) => (token, None),
+        Op::Read(_, token) => (token, Some(operation.called)),
+    });
+    let mut first_return = u64::MAX;
+    for operation in operations.into_iter().rev() {
+        let has_wrong_owner =
+            matches!(operation.op, Op::Read(owner, token) if trail.owner_at(token) != owner);
+        if has_wrong_owner || operation.called > first_return {
+            return Some(operation);
+        }
+        first_return = first_return.min(operation.returned.unwrap_or(u64::MAX));
+    }
+    None
 }
 
 /// Returns how many operations of a history a check takes into account.
@@ -162,8 +160,20 @@ mod tests {
     fn a_stale_read_is_found() {
         let acknowledged = migrate("a", (3, 20), committed(2, 1, 2));
         assert_eq!(wrong(&[acknowledged.clone(), read(21, 30, 1, 1)]), 1);
-        assert_eq!(wrong(&[acknowledged, read(19, 30, 1, 1)]), 0, "it was called before");
+        assert_eq!(wrong(&[acknowledged, read(20, 30, 1, 1)]), 0, "they overlap");
         assert_eq!(wrong(&[read(0, 5, 3, 4), read(6, 9, 2, 3)]), 1, "after a failover");
+    }
+
+    #[test]
+    fn two_reads_do_not_go_back_within_a_migration() {
+        let running = migrate("a", (0, 9), committed(2, 1, 2));
+        assert_eq!(wrong(&[running, read(1, 2, 2, 2), read(3, 4, 1, 1)]), 1);
+    }
+
+    #[test]
+    fn two_migrations_cannot_both_make_one_change() {
+        let both = ["a", "b"].map(|reason| migrate(reason, (0, 9), committed(2, 1, 2)));
+        assert_eq!(wrong(&both), 1);
     }
 
     #[test]
