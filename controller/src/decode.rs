@@ -106,7 +106,7 @@ fn decode_message(bytes: &Bytes) -> Answer {
         r#type: frame.type_name(),
         xid: frame.xid.0,
         length: bytes.len(),
-        reencoded: hex_of(&reencoded),
+        reencoded: hex::encode(&reencoded),
         body,
     })
 }
@@ -158,21 +158,11 @@ fn bytes_of(line: &[u8]) -> Result<Vec<u8>, String> {
     if digits.is_empty() {
         return Err("an empty line".to_owned());
     }
-    let mut nibbles = Vec::with_capacity(digits.len());
-    for (index, &digit) in digits.iter().enumerate() {
-        match char::from(digit).to_digit(16) {
-            Some(nibble) => nibbles.push(nibble as u8),
-            None => return Err(format!("character {} is no hexadecimal digit", index + 1)),
-        }
+    if let Some(index) = digits.iter().position(|digit| !digit.is_ascii_hexdigit()) {
+        return Err(format!("character {} is no hexadecimal digit", index + 1));
     }
-    if nibbles.len() % 2 != 0 {
-        return Err(format!("an odd number of hexadecimal digits, {}", nibbles.len()));
-    }
-    Ok(nibbles.as_chunks().0.iter().map(|[high, low]| high << 4 | low).collect())
-}
-
-fn hex_of(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::decode(&digits)
+        .map_err(|_| format!("an odd number of hexadecimal digits, {}", digits.len()))
 }
 
 /// Room for the longest OpenFlow message, with a blank after each byte.

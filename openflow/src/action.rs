@@ -97,7 +97,7 @@ pub struct UnknownAction {
     pub kind: u16,
     /// What follows type and length. Its length is 4 more than a multiple of 8, and is brought up
     /// to one with zeroes.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub body: Bytes,
 }
 

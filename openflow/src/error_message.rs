@@ -12,7 +12,7 @@ pub struct ErrorMessage {
     pub code: ErrorCode,
     /// At least the first 64 bytes of the message at fault; for [`ErrorCode::HELLO_INCOMPATIBLE`]
     /// a text.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub data: Bytes,
 }
 

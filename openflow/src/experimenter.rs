@@ -13,7 +13,7 @@ pub struct Experimenter {
     /// Which of the experimenter's messages it is.
     pub kind: u32,
     /// The rest, as the experimenter defines it.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub data: Bytes,
 }
 

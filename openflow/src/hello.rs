@@ -26,7 +26,7 @@ pub enum HelloElement {
         /// Type of the element.
         kind: u16,
         /// What follows type and length.
-        #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+        #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
         body: Bytes,
     },
 }

@@ -41,7 +41,6 @@ pub mod framing;
 mod generation;
 mod group_mod;
 mod hello;
-mod hex;
 mod ids;
 mod instruction;
 mod mac;

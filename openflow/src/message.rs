@@ -19,10 +19,10 @@ pub enum Message {
     /// What the sender could not do.
     Error(ErrorMessage),
     /// Are you there?
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     EchoRequest(Bytes),
     /// Yes, with the request's data.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     EchoReply(Bytes),
     /// A message that the specification does not define.
     Experimenter(Experimenter),
@@ -97,7 +97,7 @@ pub enum Message {
         /// Type in the header.
         kind: u8,
         /// What follows the header.
-        #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+        #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
         body: Bytes,
     },
 }

@@ -34,7 +34,7 @@ pub enum BandEffect {
         /// Type of the band.
         kind: u16,
         /// What follows the burst size.
-        #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+        #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
         body: Bytes,
     },
 }

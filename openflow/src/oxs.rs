@@ -61,7 +61,7 @@ pub struct UnknownStatsField {
     /// Who defined the field; 0 unless the class is [`UnknownStatsField::EXPERIMENTER`].
     pub experimenter: u32,
     /// Its value, at most 255 bytes with an experimenter's 4.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub value: Bytes,
 }
 

@@ -29,7 +29,7 @@ pub struct PacketIn {
     /// 1.0.
     pub fields: Match,
     /// The packet from its Ethernet header on.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub data: Bytes,
 }
 

@@ -22,7 +22,7 @@ pub struct PacketOut {
     /// What to do with it.
     pub actions: Actions,
     /// The packet from its Ethernet header on; empty if it is buffered.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub data: Bytes,
 }
 

@@ -10,7 +10,7 @@ pub struct UnknownProperty {
     /// Type of the property; what it means depends on the message.
     pub kind: u16,
     /// What follows type and length.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub body: Bytes,
 }
 

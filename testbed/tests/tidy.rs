@@ -15,8 +15,9 @@ use std::sync::LazyLock;
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
 const DEPENDENCIES: &[(&str, &str)] = &[
+    // `hex` reads and writes bytes as text, here and in other crates.
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
-    ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
+    ("openflow", "bitflags bytes criterion hex serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
     ("controller/platform", "rustix tokio uzers"),
     ("consensus/names", "serde"),
@@ -40,7 +41,7 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     // With `cov-mark`, a simulation proves that it has reached a rare case. A release build never calls it.
     ("migration", "openflow names bytes cov-mark serde thiserror"),
     // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
-    ("consensus/state", "openflow network baton-app balance names migration postcard serde sha2 thiserror"),
+    ("consensus/state", "openflow network baton-app balance names migration hex postcard serde sha2 thiserror"),
     ("controller/seat", "openflow tables network baton-app migration state bytes cov-mark postcard serde sha2 thiserror"),
     ("controller/guest", "openflow network migration state seat bytes cov-mark siphasher thiserror"),
     ("controller/sessions/core", "openflow network migration guest state seat bytes thiserror"),
@@ -48,7 +49,7 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     ("consensus", "migration platform state crc crc32c openraft postcard prost rustix serde sled thiserror tokio tokio-stream tonic
         tonic-prost tracing"),
     // `tempfile` is optional, for the fixtures of tests. `clap` names the authorities.
-    ("controller/pki", "openflow names aws-lc-rs clap platform rcgen rustix rustls serde
+    ("controller/pki", "openflow names aws-lc-rs clap hex platform rcgen rustix rustls serde
         thiserror time tokio-rustls tokio-stream tokio tracing x509-parser tempfile"),
     ("controller/proto", "platform baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
         tokio-rustls tokio tonic-prost tonic"),
@@ -86,8 +87,8 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow network ovsdb migration balance consensus vswitch baton-lab baton-app baton-addresses baton-chains
         baton-moves baton-multicast baton-schedules baton-pki baton-proto baton-node baton-server platform state baton-config
-        baton-metrics baton-log baton-registry axum bytes clap clap_complete clap_mangen comfy-table prost getrandom rustix rustls
-        serde serde_json baton-yaml tar thiserror tokio-stream tokio toml tonic tracing"),
+        baton-metrics baton-log baton-registry axum bytes clap clap_complete clap_mangen comfy-table prost getrandom hex rustix
+        rustls serde serde_json baton-yaml tar thiserror tokio-stream tokio toml tonic tracing"),
     ("testbed/worlds", "openflow network migration baton-app guest vswitch state seat session-core bytes clap serde stateright"),
     ("testbed", "openflow migration consensus baton-lab baton-proto platform worlds vswitch state bytes clap futures-util
         hdrhistogram rustix rustls serde serde_json tempfile thiserror tokio tokio-rustls tonic"),

@@ -50,7 +50,7 @@ pub struct NoSeal;
 
 impl fmt::Display for Seal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&hex::encode(self.0))
     }
 }
 
@@ -64,14 +64,7 @@ impl FromStr for Seal {
     type Err = NoSeal;
 
     fn from_str(text: &str) -> Result<Self, NoSeal> {
-        if text.len() != 64 || !text.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-            return Err(NoSeal);
-        }
-        let mut seal = [0; 32];
-        for (byte, at) in seal.iter_mut().zip((0..64).step_by(2)) {
-            *byte = u8::from_str_radix(&text[at..at + 2], 16).map_err(|_| NoSeal)?;
-        }
-        Ok(Self(seal))
+        hex::FromHex::from_hex(text).map(Self).map_err(|_| NoSeal)
     }
 }
 

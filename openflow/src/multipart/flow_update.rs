@@ -30,7 +30,7 @@ pub struct UnknownFlowUpdate {
     /// The event.
     pub event: u16,
     /// What follows length and event.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub body: Bytes,
 }
 

@@ -152,7 +152,7 @@ pub enum MultipartRequestBody {
         /// The type.
         kind: MultipartType,
         /// What follows the flags.
-        #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+        #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
         body: Bytes,
     },
 }
@@ -211,7 +211,7 @@ pub enum MultipartReplyBody {
         /// The type.
         kind: MultipartType,
         /// What follows the flags.
-        #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+        #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
         body: Bytes,
     },
 }

@@ -63,7 +63,7 @@ pub struct ElementHeader {
     /// Type of the instruction or action.
     pub kind: u16,
     /// What tells an experimenter's from his others; empty for the rest.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     pub body: Bytes,
 }
 

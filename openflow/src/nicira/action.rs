@@ -53,7 +53,7 @@ pub enum NiciraAction {
     RegLoad2(Field),
     /// Nothing: a note for people. Its length is 6 more than a multiple of 8, and is brought up to one
     /// with zeroes.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     Note(Bytes),
     /// Write the number of one of several links into a field.
     Multipath(Multipath),
@@ -155,7 +155,7 @@ pub enum NiciraAction {
         /// Type of the new packet: namespace and type, 16 bits each.
         packet_type: u32,
         /// Properties of the header, as they are; each ends on a multiple of 8 bytes.
-        #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+        #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
         properties: Bytes,
     },
     /// Take the packet out of another (`struct nx_action_decap`).

@@ -14,7 +14,7 @@ pub enum ControllerProperty {
     /// Why; an output action if absent.
     Reason(PacketInReason),
     /// What the packet-in shall carry too.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     Userdata(Bytes),
     /// Stop here until the controller says `NXT_RESUME`.
     Pause,

@@ -70,7 +70,7 @@ pub enum LearnSource {
     /// From a field of the packet that is learnt from.
     Field(FieldOffset),
     /// They are these: the low bits of a number as long as they take in units of two bytes.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     Value(Bytes),
 }
 

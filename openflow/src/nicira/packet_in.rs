@@ -113,7 +113,7 @@ impl Wire for PacketIn2 {
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub enum PacketIn2Property {
     /// The packet from its Ethernet header on.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     Packet(Bytes),
     /// Length of the whole packet, if this is only its start, in bytes.
     FullLen(u32),
@@ -128,10 +128,10 @@ pub enum PacketIn2Property {
     /// What the switch knows of it beside its bytes.
     Metadata(Match),
     /// What the flow said to send along.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     Userdata(Bytes),
     /// What the switch needs to go on; its own business.
-    #[cfg_attr(feature = "serde", serde(serialize_with = "crate::hex::serialize"))]
+    #[cfg_attr(feature = "serde", serde(serialize_with = "hex::serialize"))]
     Continuation(Bytes),
     /// A property that this crate does not know.
     Unknown(UnknownProperty),

@@ -9,7 +9,7 @@ use super::number::{parse_between, parse_u64};
 use super::text::{Item, Piece};
 use super::value::Hex;
 use super::{ParseError, Reason};
-use crate::{Action, Instruction, Instructions, MeterId, NiciraAction, TableId, hex};
+use crate::{Action, Instruction, Instructions, MeterId, NiciraAction, TableId};
 
 /// Reads instructions and actions.
 pub(super) fn parse(
@@ -202,7 +202,7 @@ fn write_instruction(
         // Open vSwitch has none of these, and its notation no names for them.
         Instruction::StatTrigger { .. } => f.write_str("stat_trigger"),
         Instruction::Unknown { kind, body } => {
-            write!(f, "unknown_instruction({kind},0x{})", hex::text(body))
+            write!(f, "unknown_instruction({kind},0x{})", hex::encode(body))
         }
     }
 }

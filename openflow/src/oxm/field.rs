@@ -6,7 +6,7 @@ use super::octets::{INLINE, Octets};
 use super::registry::{Entry, Format};
 use super::{FieldValue, Key};
 use crate::wire::{Block, DecodeError, Reader, Structure, Wire, Writer};
-use crate::{ErrorCode, MacAddr, PortNo, Version, hex};
+use crate::{ErrorCode, MacAddr, PortNo, Version};
 
 /// One OXM field: an id, a value, and perhaps a mask of the same width.
 ///
@@ -170,7 +170,7 @@ impl Field {
             Some(Format::Decimal | Format::Hex) => Some(format!("{:#x}", number(octets))),
             Some(Format::Octets) | None => None,
         };
-        text.unwrap_or_else(|| format!("0x{}", hex::text(octets)))
+        text.unwrap_or_else(|| format!("0x{}", hex::encode(octets)))
     }
 }
 

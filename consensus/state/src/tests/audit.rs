@@ -109,7 +109,7 @@ fn the_hash_is_that_of_the_bytes_that_are_promised() {
     let mut trail = Trail::default();
     trail.append(deed());
     let digest: [u8; 32] = Sha256::digest(&bytes).into();
-    let expected: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let expected = hex::encode(digest);
     assert_eq!(trail.head().hash.to_string(), expected);
     // It must never change: archives are compared with it.
     assert_eq!(expected, "8735b04c82cd7fd0bef9c54f68e7400f46aad808ab33d0d24789d5e765d22e43");

@@ -30,7 +30,7 @@ impl Serial {
 /// As OpenSSL prints it.
 impl fmt::Display for Serial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02X}"))
+        f.write_str(&hex::encode_upper(&self.0))
     }
 }
 
@@ -40,13 +40,10 @@ impl FromStr for Serial {
     fn from_str(text: &str) -> Result<Self, SerialError> {
         let digits: String = text.chars().filter(|it| *it != ':').collect();
         let padded = if digits.len().is_multiple_of(2) { digits } else { format!("0{digits}") };
-        let is_hex = padded.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if padded.is_empty() || padded.len() > 2 * MAX_BYTES || !is_hex {
-            return Err(SerialError);
+        match hex::decode(padded) {
+            Ok(bytes) if (1..=MAX_BYTES).contains(&bytes.len()) => Ok(Self::of(&bytes)),
+            Ok(_) | Err(_) => Err(SerialError),
         }
-        let byte = |at| u8::from_str_radix(&padded[at..at + 2], 16).map_err(|_| SerialError);
-        let bytes: Result<Vec<u8>, _> = (0..padded.len()).step_by(2).map(byte).collect();
-        Ok(Self::of(&bytes?))
     }
 }
 

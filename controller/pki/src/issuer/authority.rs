@@ -61,7 +61,7 @@ impl Authority {
     pub(super) fn create(self, validity: Validity) -> Result<Pair, PkiError> {
         let key = new_key()?;
         let digest = digest::digest(&digest::SHA256, &key.subject_public_key_info());
-        let id: String = digest.as_ref().iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+        let id = hex::encode(&digest.as_ref()[..4]);
         let mut params = params(&(self.prefix() + &id), validity);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];

@@ -581,7 +581,7 @@ fn debug_output_has_no_keys() {
         let der = PrivateKeyDer::from_pem_slice(key.as_bytes()).unwrap();
         // The secret number of a P-256 key in PKCS #8 (RFC 5915 §3).
         let secret = &der.secret_der()[36..68];
-        let hex: String = secret.iter().map(|byte| format!("{byte:02x}")).collect();
+        let hex = hex::encode(secret);
         for form in [&key.lines().nth(1).unwrap().to_owned(), &hex, &format!("{secret:?}")] {
             assert!(!printed.to_lowercase().contains(&form.to_lowercase()), "{folder}: {form}");
         }

@@ -12,7 +12,7 @@ use super::super::subfield::ShownPart;
 use super::super::value::ShownValue;
 use super::shown_nicira;
 use crate::nicira::{FieldOffset, ShortPort, Subfield};
-use crate::{Action, Field, PortNo, hex};
+use crate::{Action, Field, PortNo};
 
 /// Prints a list of actions; an empty one is `drop`.
 pub(in super::super) struct ShownActions<'a>(
@@ -67,7 +67,7 @@ fn write_action(f: &mut fmt::Formatter<'_>, action: &Action, ports: &dyn Ports) 
         Action::PopPbb => f.write_str("pop_pbb"),
         // The notation has no name for it.
         Action::Unknown(action) => {
-            write!(f, "unknown_action({},0x{})", action.kind, hex::text(&action.body))
+            write!(f, "unknown_action({},0x{})", action.kind, hex::encode(&action.body))
         }
     }
 }
@@ -97,9 +97,9 @@ pub(super) fn write_set_field(
             write!(f, "{}->{}", ShownValue { field: known, bits, ports }, known.names[0])
         }
         _ => {
-            write!(f, "0x{}", hex::text(field.value()))?;
+            write!(f, "0x{}", hex::encode(field.value()))?;
             if let Some(mask) = field.mask() {
-                write!(f, "/0x{}", hex::text(mask))?;
+                write!(f, "/0x{}", hex::encode(mask))?;
             }
             write!(f, "->{}", field.id())
         }
