@@ -144,8 +144,8 @@ lint-rust: export RUSTC_WORKSPACE_WRAPPER = clippy-driver
 lint-rust: export CLIPPY_ARGS = -Dwarnings
 lint-rust:
 	$(CARGO) fmt --all --check
-	$(CARGO) check $(WORKSPACE) --all-targets --features openflow/criterion,formats/protobuf
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(WORKSPACE) --no-deps --lib --examples --features openflow/criterion,formats/protobuf
+	$(CARGO) check $(WORKSPACE) --all-targets --features formats/protobuf
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(WORKSPACE) --no-deps --lib --examples --features formats/protobuf
 
 deny: ## Vulnerabilities, licences and sources of dependencies (installs cargo-deny; needs the internet)
 	testbed/lints/deny.sh
@@ -228,11 +228,10 @@ FUZZ_SECONDS ?= 60
 fuzz: ## Bytes that a fuzzer makes up, for FUZZ_SECONDS a target (installs cargo-fuzz)
 	FUZZ_SECONDS=$(FUZZ_SECONDS) FUZZ_RUNS=$(FUZZ_RUNS) openflow/fuzz/run.sh
 
-bench: ## Baton and other controllers side by side, and the codec (installs them; needs root, two idle processors)
+bench: ## Baton and other controllers side by side (installs them; needs root, two idle processors)
 	testbed/rivals/setup.sh
 	$(CARGO) build --locked --profile dist -p baton -p testbed --bins
 	target/dist/testbed bench controllers --json target/controllers.json --markdown target/controllers.md
 	testbed/setup.sh python
 	target/dist/testbed bench controllers --only os-ken --version 1.3 --switches 16 --modes throughput \
 		--rival 'learn.py=$(CURDIR)/testbed/rivals/learn.sh target/dist/baton {port}'
-	$(CARGO) bench --locked --profile dist -p openflow --features criterion --bench codec

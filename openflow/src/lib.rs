@@ -133,7 +133,3 @@ pub use table_status::{TableReason, TableStatus};
 pub use text::Text;
 pub use time::Time;
 pub use version::{UnknownVersion, Version};
-
-// Only the benchmark needs it.
-#[cfg(feature = "criterion")]
-use criterion as _;

@@ -16,8 +16,8 @@ use std::sync::LazyLock;
 #[rustfmt::skip]
 const DEPENDENCIES: &[(&str, &str)] = &[
     // `hex` reads and writes bytes as text, here and in other crates.
-    // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
-    ("openflow", "bitflags bytes criterion hex serde smallvec thiserror"),
+    // `serde` is optional, and prints messages for `baton decode`.
+    ("openflow", "bitflags bytes hex serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
     ("controller/platform", "rustix tokio uzers"),
     ("consensus/names", "serde"),
