@@ -12,7 +12,7 @@ if ! cargo deny --version >/dev/null 2>&1; then
     testbed/tools/conda.sh target/deny/tools cargo-deny=0.19.0
     PATH=$PATH:$PWD/target/deny/tools/bin
 fi
-cargo deny --locked check licenses bans sources
+cargo deny --locked check --deny unnecessary-skip --deny unmatched-skip licenses bans sources
 if [ "${1-}" = --rules ]; then
     echo "not run: the check for known vulnerabilities and yanked versions, which needs the internet. Next: make deny"
 else
