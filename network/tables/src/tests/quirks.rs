@@ -185,7 +185,7 @@ fn openflow_1_0_has_flows_without_groups_and_meters() {
 fn openflow_1_0_lists_all_flows_only_if_one_more_is_not_in_its_place() {
     let widens: fn(&mut Message) -> bool = |message| {
         if let Message::FlowMod(flow) = message {
-            flow.fields = openflow::Match::any();
+            flow.fields = Match::any();
         }
         true
     };
