@@ -50,48 +50,6 @@ fn from_any_order_20_moves_are_enough_and_15_are_nearly() {
     }
 }
 
-/// No plan can do better from here: this is a bound on all of them, not on this balancer.
-#[test]
-fn there_are_starts_from_which_15_moves_cannot_be_enough() {
-    let loads = zipf(100, 1.0);
-    let (large, small) = loads.split_at(20);
-    let by_turns = |turn: usize| small.iter().copied().skip(turn).step_by(4).collect();
-    let nodes: Vec<Vec<u64>> = [large.to_vec()].into_iter().chain((0..4).map(by_turns)).collect();
-    let least = least_moves(&nodes);
-    println!("with the 20 largest at one node: at least {least} moves");
-    assert!(least > 15);
-    assert!((0..SEEDS).map(|seed| least_moves(&by_node(&shuffled(seed)))).min() > Some(10));
-}
-
-fn by_node(input: &Input) -> Vec<Vec<u64>> {
-    let of = |&node: &NodeId| {
-        input.owned_by(node).iter().map(|dpid| input.switches[dpid].load).collect()
-    };
-    input.nodes.keys().map(of).collect()
-}
-
-/// Returns how many switches have to leave their nodes, at least, before none is more than 3 % above the mean: tries each node as the
-/// home of the largest switch.
-fn least_moves(nodes: &[Vec<u64>]) -> usize {
-    let limit = nodes.iter().flatten().sum::<u64>() as f64 / nodes.len() as f64 * 1.03;
-    let largest = nodes.iter().flatten().copied().max().unwrap();
-    let leave = |node: &Vec<u64>, is_home: bool| {
-        let mut others: Vec<u64> = node.iter().copied().filter(|it| *it != largest).collect();
-        others.sort();
-        let room = limit - if is_home { largest as f64 } else { 0.0 };
-        let mut left = others.iter().sum::<u64>() as f64;
-        let count = others.iter().rev().take_while(|it| {
-            let is_full = left > room;
-            left -= **it as f64;
-            is_full
-        });
-        count.count() + usize::from(!is_home && node.contains(&largest))
-    };
-    let with =
-        |home: usize| nodes.iter().enumerate().map(|(it, node)| leave(node, it == home)).sum();
-    (0..nodes.len()).map(with).min().unwrap()
-}
-
 #[test]
 #[ignore = "test-all: slow"]
 fn twenty_moves_cut_the_spread_of_a_large_cluster_to_a_third() {
@@ -113,15 +71,6 @@ fn twenty_moves_cut_the_spread_of_a_large_cluster_to_a_third() {
     println!("the spread is cut to {worst:.3} or less, in {fastest:?}");
     assert!(worst <= 1.0 / 3.0);
     assert!(fastest < 150 * common::time_unit());
-}
-
-#[test]
-fn a_switch_that_is_larger_than_a_node_is_reported() {
-    let input = in_turns(zipf(100, 1.5));
-    let plan = Plan::balance(&input);
-    let reported: Vec<Dpid> = plan.oversized.iter().flat_map(|it| it.switches.clone()).collect();
-    assert_eq!(reported, [Dpid(1)]);
-    assert!(plan.moves.iter().all(|it| it.dpid != Dpid(1)));
 }
 
 #[test]

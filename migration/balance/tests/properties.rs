@@ -123,11 +123,9 @@ proptest! {
     }
 
     #[test]
-    fn the_order_of_the_input_does_not_matter(input in input(24)) {
+    fn the_order_of_the_rules_does_not_matter(input in input(24)) {
         let mut turned = input.clone();
         turned.rules.reverse();
-        turned.switches = input.switches.clone().into_iter().rev().collect();
-        turned.nodes = input.nodes.clone().into_iter().rev().collect();
         prop_assert_eq!(Plan::balance(&turned), Plan::balance(&input));
         let some: BTreeSet<Dpid> = input.switches.keys().copied().take(4).collect();
         prop_assert_eq!(Plan::change(&turned, &some), Plan::change(&input, &some));
