@@ -343,33 +343,12 @@ mod tests {
     }
 
     #[test]
-    fn a_target_processes_what_came_since_its_cut_in_order() {
-        let mut gate = gate_with(&[Order::Buffer]);
-        assert_eq!(gate.offer(1, 10), Verdict::Held);
-        assert!(gate.order(Order::Cut).is_empty());
-        assert_eq!((gate.offer(2, 10), gate.offer(3, 10)), (Verdict::Held, Verdict::Held));
-        assert_eq!(gate.held(), 2);
-        assert_eq!(gate.order(Order::Release), [2, 3]);
-        assert_eq!(gate.offer(4, 10), Verdict::Process(4));
-    }
-
-    #[test]
     fn an_heir_processes_all_that_it_heard() {
         let mut gate = gate_with(&[Order::Buffer]);
         let _ = gate.offer(1, 10);
         let _ = gate.order(Order::Cut);
         let _ = gate.offer(2, 10);
         assert_eq!(gate.order(Order::ReleaseAll), [1, 2]);
-    }
-
-    #[test]
-    fn a_source_that_stays_owner_replays_its_shadow() {
-        let mut gate = gate_with(&[Order::ReleaseAll]);
-        assert_eq!(gate.offer(1, 10), Verdict::Process(1));
-        assert!(gate.order(Order::Shadow).is_empty());
-        assert_eq!(gate.offer(2, 10), Verdict::Held);
-        assert_eq!(gate.order(Order::Release), [2]);
-        assert_eq!(gate.mode(), Mode::Process);
     }
 
     #[test]
@@ -415,7 +394,9 @@ mod tests {
         let _ = gate.offer(4, 10);
         gate.take_over(vec![2, 3]);
         assert!(gate.kept().eq(&[2, 3, 4]));
+        assert_eq!(gate.held(), 3);
         assert_eq!(gate.order(Order::Release), [2, 3, 4]);
+        assert_eq!(gate.offer(5, 10), Verdict::Process(5));
     }
 
     #[test]

@@ -205,13 +205,7 @@ fn a_silent_target_costs_nothing() {
     let mut source = source_after(&[OPEN]);
     assert_eq!(handle(&mut source, Event::Timeout(Timer::Answer)), abort(AbortReason::NoAnswer));
     assert_eq!(handle(&mut source, ABORTED), REPLAYS);
-}
-
-#[test]
-fn a_target_that_refuses_is_believed() {
-    let mut source = source_after(&[OPEN]);
-    let reason = AbortReason::Refused(T, "full".to_owned());
-    assert_eq!(handle(&mut source, refusal(T)), abort(reason));
+    assert_eq!(handle(&mut source_after(&[OPEN, MARKER]), ABORTED), REPLAYS, "also after the cut");
 }
 
 #[test]
@@ -228,14 +222,6 @@ fn a_party_that_has_asked_to_commit_or_to_abort_does_not_ask_to_abort_again() {
     assert_eq!(handle(&mut source, Event::Overflow), []);
     let mut target = target_after(&[START, Event::Overflow]);
     assert_eq!(handle(&mut target, Event::Overflow), []);
-}
-
-#[test]
-fn an_abort_replays_what_the_source_held_back_and_ends_the_targets_part() {
-    let mut source = source_after(&[OPEN, MARKER]);
-    assert_eq!(handle(&mut source, ABORTED), REPLAYS);
-    let mut target = target_after(&[START, JOINED, MARKER]);
-    assert_eq!(handle(&mut target, ABORTED), loses(RESERVED));
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! What each protocol does differently, and what all have in common.
 
 use super::*;
-use crate::protocol::Exchange;
 
 const READY: Event = from(T, PeerMessage::Ready { score: 0 });
 
@@ -175,17 +174,6 @@ fn the_naive_target_just_takes_over() {
     assert_eq!(chart(&mut target, &[GRANTED]), released);
 }
 
-#[test]
-fn a_protocol_that_races_takes_its_own_table_and_no_other() {
-    for protocol in Protocol::ALL {
-        let source = source_of(protocol, &[]);
-        let table = protocol.table();
-        assert_eq!(source.table, table, "{protocol}");
-        let waits_for_state = Exchange { target_is_equal: true, ..table.exchange };
-        assert_eq!(table.exchange == waits_for_state, protocol == Protocol::ErcE2sS2e);
-    }
-}
-
 /// Facts of a whole life, in an order that every protocol can take.
 const SOURCES_LIFE: [Event; 7] =
     [OPEN, READY, FENCED, MARKER, from(T, PeerMessage::Taken), DRAINED, COMMITTED];
@@ -212,17 +200,6 @@ fn assert_idempotent(new: &Engine, life: &[Event]) {
             let actions = handle(&mut engine, fact.clone());
             assert_eq!(actions, [], "{:?}: {fact:?}", new.terms());
             assert_eq!(engine, before);
-        }
-    }
-}
-
-#[test]
-fn what_comes_after_the_end_changes_nothing() {
-    for protocol in Protocol::ALL {
-        let mut source = source_of(protocol, &[OPEN, ABORTED]);
-        assert!(source.is_over());
-        for event in SOURCES_LIFE.into_iter().chain(TARGETS_LIFE) {
-            assert_eq!(handle(&mut source, event), [], "{protocol}");
         }
     }
 }

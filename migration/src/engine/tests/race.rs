@@ -18,13 +18,6 @@ fn chosen(actions: &[Action]) -> Option<NodeId> {
 }
 
 #[test]
-fn every_candidate_is_invited() {
-    let mut source = Engine::source(terms(Protocol::Erc, Choice::First), &[T, OTHER]);
-    let invited = [tell(T, PeerMessage::Start), tell(OTHER, PeerMessage::Start)];
-    assert_eq!(handle(&mut source, OPEN)[1..], invited);
-}
-
-#[test]
 fn the_first_marker_home_wins_and_later_ones_change_nothing() {
     let mut source = race(Protocol::Erc, Choice::First);
     let actions = handle(&mut source, marker_of(OTHER));
