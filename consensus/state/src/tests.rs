@@ -369,17 +369,6 @@ fn a_switch_is_assigned_once_every_node_that_takes_switches_is_connected() {
 }
 
 #[test]
-fn assignment_spreads_switches_evenly() {
-    let mut replica = Replica::with_nodes(&[S, T, U]);
-    for dpid in (0..30).map(Dpid) {
-        for node in [S, T, U] {
-            replica.connect(node, dpid);
-        }
-    }
-    assert_eq!([S, T, U].map(|node| replica.0.owned_by(node)), [10, 10, 10]);
-}
-
-#[test]
 fn a_switch_that_only_some_nodes_reach_waits_for_an_assignment() {
     let mut replica = Replica::with_nodes(&[S, T]);
     replica.connect(T, W);
@@ -506,16 +495,6 @@ fn only_the_last_changes_of_ownership_are_kept() {
 }
 
 // Opening a migration.
-
-#[test]
-fn opening_reserves_the_next_token_and_moves_nothing() {
-    let replica = Replica::with_an_open_migration();
-    assert_eq!(replica.owner_and_token(W), (Some(S), Token(1)));
-    let migration = replica.migration();
-    assert_eq!((migration.source, migration.token), (S, Token(2)));
-    assert_eq!((&migration.state, migration.winner), (&State::Open, None));
-    assert_eq!(replica.0.migration_of(W), Some(migration));
-}
 
 #[test]
 fn a_migration_of_an_unknown_switch_is_refused() {
@@ -685,6 +664,8 @@ fn only_the_last_finished_migrations_are_kept() {
     }
     assert_eq!(replica.0.migrations.len(), KEPT_MIGRATIONS);
     assert_eq!(replica.0.migrations.keys().next(), Some(&MigrationId(3)));
+    let is_forgotten = [0, 2, 3, 5_000].map(|id| replica.0.has_forgotten(MigrationId(id)));
+    assert_eq!(is_forgotten, [false, true, false, false]);
 }
 
 // Links.

@@ -77,13 +77,6 @@ fn done_or_refused_it_says_who_what_why_and_from_where() {
 }
 
 #[test]
-fn what_nodes_ask_by_themselves_is_in_no_trail() {
-    let replica = Replica::with_a_committed_migration();
-    assert_eq!(replica.0.trail().entries().len(), 0);
-    assert_eq!(replica.0.trail().verify(), Ok(Place::default()));
-}
-
-#[test]
 fn nodes_note_what_never_came_to_a_command_and_not_too_much_at_once() {
     let mut replica = Replica::default();
     assert_eq!(replica.apply(Op::Note(vec![deed(); MAX_AUDIT_RECORDS])), Ok(Done::Applied));

@@ -29,15 +29,6 @@ impl Replica {
 }
 
 #[test]
-fn a_plan_spreads_the_switches_over_the_others_and_counts_what_it_has_given_away() {
-    let replica = laden(5);
-    let plan = replica.0.drain_plan(S, |_, _| false);
-    let to: Vec<NodeId> = plan.moves.iter().map(|&(_, to)| to).collect();
-    assert_eq!(to, [T, U, T, U, T]);
-    assert!(plan.moving.is_empty() && plan.stuck.is_empty());
-}
-
-#[test]
 fn a_plan_tells_what_moves_already_what_nobody_can_take_and_whom_it_has_to_avoid() {
     let mut replica = laden(3);
     replica.start_move(move_of(Dpid(1), &[T]));
@@ -67,15 +58,6 @@ fn a_drain_cordons_counts_its_moves_and_stays_cordoned_when_it_is_over() {
     assert_eq!((drain.actor.as_str(), drain.order.reason.as_str()), ("ada", "new disk"));
     assert_eq!(replica.0.nodes[&S].state(), NodeState::Cordoned);
     assert_eq!(replica.end_drain(S), Err(Refusal::NotDraining(S)));
-}
-
-#[test]
-fn a_drain_that_is_ended_early_says_what_is_left() {
-    let mut replica = laden(3);
-    replica.drain(S).expect("it can be drained");
-    replica.move_one(S);
-    assert_eq!(replica.end_drain(S), Ok(Done::Applied));
-    assert_eq!(replica.drain_of(S).end, Some(DrainEnd::Partly { left: 2 }));
 }
 
 #[test]

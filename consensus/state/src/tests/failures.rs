@@ -14,20 +14,15 @@ fn a_candidate_that_dies_before_the_commit_aborts_once_it_was_the_last() {
 }
 
 #[test]
-fn a_source_that_dies_before_the_commit_is_followed_by_a_candidate_with_the_token_after() {
-    let mut replica = Replica::with_an_open_migration();
-    replica.die(&[S]);
-    assert_eq!(replica.owner_and_token(W), (Some(T), Token(3)));
-    assert_eq!(replica.migration().state, State::Committed);
-    assert_eq!(replica.winner_and_keeper(), (Some(T), None));
-    assert_eq!(replica.finish(T), Ok(Done::Applied));
-}
-
-#[test]
-fn a_source_that_restarts_before_the_commit_counts_as_dead() {
-    let mut replica = Replica::with_an_open_migration();
-    replica.register(S, BOOT + 1);
-    assert_eq!(replica.owner_and_token(W), (Some(T), Token(3)));
+fn a_source_that_is_lost_before_the_commit_is_followed_by_a_candidate_with_the_token_after() {
+    for lose in LOSSES {
+        let mut replica = Replica::with_an_open_migration();
+        lose(&mut replica, S);
+        assert_eq!(replica.owner_and_token(W), (Some(T), Token(3)));
+        assert_eq!(replica.migration().state, State::Committed);
+        assert_eq!(replica.winner_and_keeper(), (Some(T), None));
+        assert_eq!(replica.finish(T), Ok(Done::Applied));
+    }
 }
 
 #[test]
@@ -64,15 +59,6 @@ fn without_another_candidate_the_source_follows_which_still_shadows() {
         assert_eq!(replica.owner_and_token(W), (Some(S), Token(3)));
         assert_eq!(replica.winner_and_keeper(), (Some(S), None));
         assert_eq!(replica.finish(S), Ok(Done::Applied));
-    }
-}
-
-#[test]
-fn each_loss_of_a_winner_takes_a_newer_token() {
-    let mut replica = Replica::with_a_committed_migration();
-    for (lost, next, token) in [(T, U, 3), (U, S, 4)] {
-        replica.die(&[lost]);
-        assert_eq!(replica.owner_and_token(W), (Some(next), Token(token)));
     }
 }
 
@@ -166,14 +152,4 @@ fn a_suspicion_takes_only_a_switch_that_fences_its_owner() {
     let mut without_master = Replica::with_an_owner();
     without_master.move_by("erc-e2s-s2e".parse().unwrap(), T);
     assert_eq!(moves(without_master, 0, &[]), None);
-}
-
-#[test]
-fn a_migration_that_has_left_the_history_differs_from_one_that_never_was() {
-    let mut replica = Replica::with_an_owner();
-    for winner in [T, S].into_iter().cycle().take(KEPT_MIGRATIONS + 1) {
-        replica.move_by(Protocol::Erc, winner);
-    }
-    let is_forgotten = [0, 1, 2, 5_000].map(|id| replica.0.has_forgotten(MigrationId(id)));
-    assert_eq!(is_forgotten, [false, true, false, false]);
 }

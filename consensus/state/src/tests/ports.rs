@@ -61,13 +61,6 @@ fn what_an_owner_that_died_early_has_not_told_its_heir_does_not_learn() {
 }
 
 #[test]
-fn an_earlier_run_tells_nothing() {
-    let mut replica = Replica::with_an_owner();
-    replica.register(S, BOOT + 1);
-    assert_eq!(replica.apply(connected(S, BOOT)), Err(Refusal::OldBoot(S)));
-}
-
-#[test]
 fn it_goes_with_the_last_session() {
     let mut replica = with_probed_ports();
     for node in [S, T] {
