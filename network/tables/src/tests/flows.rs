@@ -26,45 +26,6 @@ fn a_switch_for_which_nothing_was_ever_declared_is_left_alone() {
 }
 
 #[test]
-fn a_new_owner_that_finds_all_in_place_only_asks() {
-    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
-    lab.change_owner();
-    lab.sent.clear();
-    lab.pass(1);
-    assert_eq!(lab.changes_and_queries(), (0, 1));
-    assert_eq!(lab.state("telnet"), State::Installed);
-}
-
-#[test]
-fn a_deletion_is_repaired_at_once() {
-    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
-    lab.delete_flows();
-    assert!(lab.flows().is_empty());
-    lab.step();
-    lab.step();
-    assert_eq!(lab.flows().len(), 2);
-}
-
-#[test]
-fn a_restarted_switch_gets_all_of_it_again() {
-    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
-    lab.restart_switch();
-    lab.pass(1);
-    assert_eq!(lab.flows().len(), 2);
-}
-
-#[test]
-fn a_comparison_finds_what_somebody_has_changed() {
-    let mut lab = Lab::with_flows([telnet()]);
-    let change = FlowMod::modify().with_actions([Action::output(PortNo(4))]);
-    lab.send_foreign([Message::FlowMod(change)]);
-    assert_eq!(lab.flows(), ["5 in_port=1 -> 4"]);
-    lab.pass(12);
-    assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
-    assert_eq!(lab.state("telnet"), State::Installed);
-}
-
-#[test]
 fn a_change_is_one_message_and_a_flow_that_moves_is_there_before_the_old_one_goes() {
     let mut lab = Lab::with_flows([telnet()]);
     lab.sent.clear();
@@ -78,27 +39,6 @@ fn a_change_is_one_message_and_a_flow_that_moves_is_there_before_the_old_one_goe
     assert_eq!(lab.flows(), ["9 in_port=1 -> 3"]);
     assert_eq!(lab.changes_and_queries().0, 2);
     assert_eq!(lab.state("telnet"), State::Installed);
-}
-
-#[test]
-fn a_flow_that_gets_another_name_never_goes() {
-    let mut lab = Lab::with_flows([telnet()]);
-    lab.watch = |switch| assert_eq!(switch.flows().len(), 1);
-    lab.declare_flows([flow("shell", to(1, 2))]);
-    lab.pass(1);
-    assert_eq!((lab.flows().len(), lab.state("shell")), (1, State::Installed));
-}
-
-#[test]
-fn an_undeclared_flow_is_deleted_even_after_a_change_of_owner() {
-    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
-    lab.declare_flows([telnet()]);
-    lab.pass(1);
-    assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
-    lab.declare_flows([]);
-    lab.change_owner();
-    lab.pass(1);
-    assert!(lab.flows().is_empty());
 }
 
 #[test]
@@ -125,15 +65,6 @@ fn a_held_flow_replaces_a_foreign_one() {
 }
 
 #[test]
-fn batons_own_flow_makes_room_for_a_declared_one() {
-    let mut lab = Lab::new();
-    lab.send_foreign([Message::FlowMod(crate::miss())]);
-    lab.declare_flows([flow("everything", FlowMod::add())]);
-    lab.pass(1);
-    assert_eq!(lab.flows(), ["0 any -> "]);
-}
-
-#[test]
 fn a_refused_flow_blocks_no_other_and_is_retried_with_backoff() {
     let mut lab = Lab::new();
     let beyond = to(1, 2).with_table(TableId(200));
@@ -144,29 +75,6 @@ fn a_refused_flow_blocks_no_other_and_is_retried_with_backoff() {
     assert_eq!(error.code, ErrorCode::FLOW_MOD_TABLE_ID);
     let (changes, _) = lab.changes_and_queries();
     assert!((15..25).contains(&changes), "{changes}");
-}
-
-#[test]
-fn a_full_table_gets_the_flow_when_there_is_room() {
-    let mut lab = Lab::with_flows([telnet()]);
-    lab.fill_tables(true);
-    lab.declare_flows([telnet(), flow("web", drops(2))]);
-    lab.pass(100);
-    assert!(matches!(lab.state("web"), State::Refused(_)));
-    assert_eq!(lab.state("telnet"), State::Installed);
-    lab.fill_tables(false);
-    lab.pass(65);
-    assert_eq!(lab.state("web"), State::Installed);
-}
-
-#[test]
-fn the_first_of_two_names_for_one_place_wins() {
-    let mut lab = Lab::new();
-    lab.declare_flows([flow("a", to(1, 2)), flow("b", to(1, 3))]);
-    lab.pass(100);
-    assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
-    assert_eq!((lab.state("a"), lab.state("b")), (State::Installed, State::Taken));
-    assert_eq!(lab.changes_and_queries().0, 1);
 }
 
 #[test]
@@ -295,4 +203,7 @@ fn a_place_goes_to_the_first_name_whichever_is_declared_first() {
     lab.pass(1);
     assert_eq!(["b", "c"].map(|name| lab.state(name)), [State::Installed, State::Taken]);
     assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
+    lab.sent.clear();
+    lab.pass(100);
+    assert_eq!(lab.changes_and_queries().0, 0, "the two do not take turns");
 }

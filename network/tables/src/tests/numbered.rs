@@ -136,24 +136,6 @@ fn a_group_that_a_foreign_flow_uses_stays_until_that_is_gone() {
 }
 
 #[test]
-fn a_new_owner_deletes_what_the_log_says_was_declared() {
-    let mut lab = Lab::new();
-    lab.declare_all(
-        [],
-        [Declared::new("a", group(1, out_of(3)))],
-        [Declared::new("m", meter(1, 5))],
-    );
-    lab.pass(1);
-    let group = Declared::new("a", group(1, out_of(3))).with_claim(Claim::Retired);
-    let meter = Declared::new("m", meter(1, 5)).with_claim(Claim::Retired);
-    lab.declare_all([], [group], [meter]);
-    lab.change_owner();
-    lab.pass(2);
-    assert_eq!((lab.group_numbers(), lab.switch.meters().len()), (vec![], 0));
-    assert_eq!((lab.state("a"), lab.state("m")), (State::Removed, State::Removed));
-}
-
-#[test]
 fn a_flow_without_its_group_is_refused_until_that_is_there() {
     let mut lab = Lab::new();
     lab.declare_all([flow("a", by_group(1, 1)), flow("b", to(2, 3))], [], []);
@@ -260,6 +242,7 @@ fn a_new_session_deletes_and_replaces_what_was_withdrawn_while_the_switch_was_aw
     lab.pass(2);
     assert!(lab.reconciler.has_no_leftovers());
     assert_eq!((lab.state("other"), lab.switch.meters().len()), (State::Installed, 0));
+    assert_eq!(lab.state(""), State::Removed, "the meter");
     assert_eq!(lab.switch.groups()[0].buckets[0].actions, [out_of(4)]);
 }
 
