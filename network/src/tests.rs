@@ -427,7 +427,9 @@ fn a_link_is_reported_until_the_cluster_knows_it_and_blocks_its_port_meanwhile()
     bench.pass(HOLD_DOWN);
     assert!(bench.tick_reports(found));
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 4]);
-    bench.pass(Duration::from_secs(3));
+    bench.pass(Duration::from_secs(1));
+    assert!(!bench.tick_reports(found), "not at every look");
+    bench.pass(Duration::from_secs(2));
     assert!(bench.tick_reports(found), "again, as the log does not know it");
     bench.topology = Topology::new([found]);
     assert!(!bench.probe(found).contains(&Command::Tell(AppEvent::LinkSeen(found))));
@@ -684,7 +686,9 @@ fn a_port_does_no_more_than_an_administrator_lets_it() {
 
 #[test]
 fn a_port_that_is_restricted_is_no_link_and_takes_nothing_from_the_switch_behind_it() {
-    for config in [PortConfig::NO_FLOOD, PortConfig::NO_FWD, PortConfig::NO_RECV] {
+    for config in
+        [PortConfig::NO_FLOOD, PortConfig::NO_FWD, PortConfig::NO_RECV, PortConfig::NO_PACKET_IN]
+    {
         let mut bench = Bench::settled();
         let found = link(2, 1, SELF, 3);
         bench.topology = Topology::new([found]);

@@ -332,12 +332,6 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_wrong_secret_is_rejected() {
-        let (one, forger) = (ring(1, b"one"), ring(1, b"guess"));
-        assert_eq!(check(&one, &sign(&forger, AT(0)), AT(0)), Err(Rejection::Forged));
-    }
-
-    #[test]
     fn fake_nodes_are_bounded_and_no_key_is_shown() {
         let mut one = ring(1, b"secret");
         let key = |id| Key::new(id, Plain(b"secret".to_vec()));

@@ -266,22 +266,6 @@ mod tests {
     }
 
     #[test]
-    fn a_link_is_reported_once_it_is_ready_and_blocks_its_port_until_it_is_known() {
-        let mut neighbours = Neighbours::default();
-        let found = link(1, 1, 2, 1);
-        assert!(neighbours.learn(found, Reach::Cable, Some(AT(1)), AT(0)));
-        assert_eq!(neighbours.new_links(TWO, AT(0), |_| true), []);
-        assert_eq!(neighbours.new_links(TWO, AT(1), |_| true), [cable(found)]);
-        assert_eq!(neighbours.new_links(TWO, AT(2), |_| true), [], "not at every look");
-        assert_eq!(neighbours.new_links(TWO, AT(4), |_| true), [cable(found)]);
-        assert!(neighbours.is_pending(PortNo(1), AT(0)) && neighbours.is_pending(PortNo(1), AT(1)));
-        assert!(!neighbours.is_pending(PortNo(1), AT(1) + PENDING_TIMEOUT), "long enough");
-        neighbours.follow(&Topology::new([found]), TWO, AT(1));
-        assert!(!neighbours.is_pending(PortNo(1), AT(1)));
-        assert_eq!(neighbours.new_links(TWO, AT(9), |_| true), []);
-    }
-
-    #[test]
     fn a_cable_that_the_cluster_has_dropped_returns_as_a_new_one() {
         let mut neighbours = Neighbours::default();
         let found = link(1, 1, 2, 1);

@@ -179,18 +179,4 @@ mod tests {
             assert_eq!(table.up_since(PortNo(1)), Some(at(3)), "{blocked:?}");
         }
     }
-
-    #[test]
-    fn an_administrator_decides_what_a_port_does() {
-        let may = |config| {
-            let port = Port { config, ..port(1, true) };
-            let entry = PortEntry { port, up_since: None };
-            [entry.receives(), entry.sends(), entry.floods(), entry.may_link()]
-        };
-        assert_eq!(may(PortConfig::empty()), [true; 4]);
-        assert_eq!(may(PortConfig::NO_RECV), [false, true, true, false]);
-        assert_eq!(may(PortConfig::NO_FWD), [true, false, false, false]);
-        assert_eq!(may(PortConfig::NO_FLOOD), [true, true, false, false]);
-        assert_eq!(may(PortConfig::NO_PACKET_IN), [true, true, true, false]);
-    }
 }

@@ -103,17 +103,6 @@ mod tests {
     }
 
     #[test]
-    fn a_flapping_address_is_reported_once_until_it_is_stable() {
-        let mut moves = FlapDetector::default();
-        let told = (0..100).filter(|&second| moves.note(flap(1), at(second)));
-        assert_eq!(told.collect::<Vec<_>>(), [3]);
-        moves.expire(at(99 + 59));
-        assert_eq!(moves.flapping().collect::<Vec<_>>(), [flap(1)]);
-        moves.expire(at(99 + 60));
-        assert_eq!(moves.flapping().count(), 0);
-    }
-
-    #[test]
     fn occasional_moves_are_not_flapping() {
         let mut moves = FlapDetector::default();
         assert!((0..100).all(|time| !moves.note(flap(1), at(11 * time))));

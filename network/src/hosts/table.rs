@@ -211,20 +211,6 @@ mod tests {
     }
 
     #[test]
-    fn an_address_has_a_place_in_each_vlan() {
-        let mut hosts = Hosts::default();
-        let tagged = |vlan| Station { vlan, ..station(1) };
-        assert_eq!(hosts.learn(tagged(10), PortNo(1), AT(0)), Learnt::New);
-        assert_eq!(hosts.learn(tagged(20), PortNo(2), AT(0)), Learnt::New);
-        assert_eq!(
-            [10, 20, 30].map(|vlan| hosts.find(tagged(vlan))),
-            [Some(PortNo(1)), Some(PortNo(2)), None]
-        );
-        assert_eq!(hosts.forget(tagged(10)), Some(PortNo(1)));
-        assert_eq!(hosts.find(tagged(20)), Some(PortNo(2)));
-    }
-
-    #[test]
     fn ports_with_new_hosts_are_listed() {
         let mut hosts = Hosts::default();
         hosts.learn(station(1), PortNo(1), AT(0));

@@ -177,7 +177,9 @@ fn a_flapping_address_is_reported_and_one_that_moves_is_not() {
     let station = Station { vlan: 0, address: host(2) };
     let [now] = &told[..] else { panic!("{told:?}") };
     assert!(now.len() == 2 && now.contains(&MacFlap { station, here, there }), "{now:?}");
-    bench.pass(Duration::from_secs(60));
+    bench.pass(Duration::from_secs(59));
+    assert!(flaps(bench.tick()).is_some_and(|now| now.len() == 1), "only the first has rested");
+    bench.pass(Duration::from_secs(1));
     assert_eq!(flaps(bench.tick()), Some(vec![]), "both have stayed for a minute");
 }
 

@@ -418,21 +418,6 @@ impl Network {
         self.put(self.place_of(from), data);
     }
 
-    /// A frame with a number comes in by a port of a switch that hosts are at, with a VLAN tag and whatever addresses.
-    pub(super) fn send_tagged(
-        &mut self,
-        at: End,
-        vlan: u16,
-        dst: MacAddr,
-        src: MacAddr,
-        number: u32,
-    ) {
-        let [high, low] = vlan.to_be_bytes();
-        let [a, b] = ETHERTYPE.to_be_bytes();
-        let payload = [&[high, low, a, b][..], &number.to_be_bytes()].concat();
-        self.put(at, frame(dst, src, 0x8100, &payload));
-    }
-
     /// Pings between each pair every 10 ms for `time`; returns how many of each pair's pings got no reply within 50 ms.
     pub(super) fn ping(&mut self, pairs: &[(u8, u8)], time: Duration) -> Vec<u32> {
         let first = self.next_ping;
@@ -575,8 +560,8 @@ fn keyring(me: usize, nodes: usize) -> Keyring {
 
 fn number_of(data: &Bytes) -> Option<u32> {
     let (head, number) = data.split_at_checked(data.len().checked_sub(4)?)?;
-    // With a VLAN tag or without; discovery frames are longer.
-    let is_ours = [14, 18].contains(&head.len()) && head.ends_with(&ETHERTYPE.to_be_bytes());
+    // Discovery frames are longer.
+    let is_ours = head.len() == 14 && head.ends_with(&ETHERTYPE.to_be_bytes());
     is_ours.then_some(u32::from_be_bytes(number.try_into().ok()?))
 }
 

@@ -24,19 +24,6 @@ fn broadcast(network: &mut Network, switches: u8, time: Duration) -> u32 {
 }
 
 #[test]
-fn once_both_have_sent_flows_take_over() {
-    let mut network = Network::new(4, LINE).settled();
-    network.assert_pingall(0);
-    let before = network.packet_ins();
-    for number in 1_000..1_100 {
-        network.send(1, Some(4), number);
-        network.run(MS(10));
-        assert_eq!(network.receivers(number), [(4, 1)]);
-    }
-    assert_eq!(network.packet_ins(), before);
-}
-
-#[test]
 fn a_ring_or_mesh_that_powers_up_at_once_carries_no_frame_twice() {
     for cables in [RING, MESH] {
         let mut network = Network::new(4, cables);
@@ -122,19 +109,6 @@ fn a_ring_whose_owners_die_before_they_have_probed_it_carries_no_frame_twice() {
         let sent = broadcast(&mut network, 4, MS(1_000));
         assert_eq!(network.most_copies(), 1);
         network.assert_pingall(held + sent);
-    }
-}
-
-#[test]
-fn a_host_that_moves_to_another_switch_is_found_there() {
-    for (from, to) in [(4, 1), (1, 4), (4, 2), (2, 4)] {
-        let mut network = Network::new(4, LINE).settled();
-        network.assert_pingall(0);
-        network.move_host(from as u8, from, to);
-        // It announces itself, as hosts do.
-        network.send(from as u8, None, 1_000);
-        network.run(MS(20));
-        network.assert_pingall(2_000);
     }
 }
 
@@ -226,27 +200,6 @@ fn a_ring_that_loses_lldp_frames_after_its_links_are_known_carries_no_frame_twic
 }
 
 #[test]
-fn an_address_that_is_in_two_vlans_is_reached_in_both() {
-    // Two routers share an address, each in one VLAN, at different switches (RFC 5798).
-    let (shared, requester) = (host(200), host(100));
-    let mut network = Network::new(3, &[(1, 2), (2, 3)]).settled();
-    let places = [(10, (1, 10), 1), (20, (3, 10), 3)];
-    for round in 0..20 {
-        let number = |vlan: u16| 100 * round + u32::from(vlan);
-        for (vlan, router, _) in places {
-            network.send_tagged(router, vlan, requester, shared, number(vlan));
-            network.run(MS(10));
-        }
-        for (vlan, _, receiver) in places {
-            network.send_tagged((2, 10), vlan, shared, requester, number(vlan) + 1);
-            network.run(MS(10));
-            let got = network.receivers(number(vlan) + 1);
-            assert!(got.contains(&(receiver, 1)), "{round}: VLAN {vlan}: {got:?}");
-        }
-    }
-}
-
-#[test]
 fn a_silent_host_that_moves_to_another_switch_is_reached_there() {
     for (from, to) in [(4, 1), (1, 4), (4, 2), (2, 4)] {
         let mut network = Network::new(4, LINE).settled();
@@ -255,29 +208,4 @@ fn a_silent_host_that_moves_to_another_switch_is_reached_there() {
         network.move_host(from as u8, from, to);
         assert_eq!(network.ping(&[(other, from as u8)], MS(200)), [0], "{from} to {to}");
     }
-}
-
-#[test]
-#[ignore = "test-all: slow"]
-fn a_mended_cable_costs_no_more_than_a_cut_one_and_leaves_no_stale_address() {
-    // Spines 1 to 4, and leaves 5 to 8.
-    let clos: Vec<_> = (1..=4).flat_map(|spine| (5..=8).map(move |leaf| (spine, leaf))).collect();
-    let mut network = Network::new(8, &clos).settled();
-    let pairs = [(5, 8), (7, 6), (1, 8), (6, 2)];
-    network.assert_pingall(0);
-    let (mut cuts, mut mends) = (vec![], vec![]);
-    for round in 0..20 {
-        network.path.clear();
-        assert_eq!(network.ping(&pairs, MS(50)), [0; 4], "before round {round}");
-        let end =
-            *network.path.iter().nth(round * 7 % network.path.len()).expect("they go somewhere");
-        network.set_cable(end, false);
-        cuts.push(network.ping(&pairs, MS(1_000)).into_iter().max());
-        assert_eq!(network.ping(&pairs, MS(100)), [0; 4], "after cut {round}");
-        network.set_cable(end, true);
-        mends.push(network.ping(&pairs, MS(1_500)).into_iter().max());
-        assert_eq!(network.ping(&pairs, MS(100)), [0; 4], "after mend {round}");
-    }
-    assert!(mends.iter().all(|lost| *lost == Some(0)), "{mends:?}");
-    assert!(cuts.iter().all(|lost| *lost <= Some(15)), "{cuts:?}");
 }

@@ -96,9 +96,16 @@ fn conversations_use_every_cable_and_settle_into_flows() {
 #[test]
 #[ignore = "test-all: slow"]
 fn a_cut_cable_is_gone_around_within_300_ms_and_a_mended_one_costs_nothing() {
-    for plan in [ring(6), torus(), fat_tree()] {
+    // Spines 1 to 4, and leaves 5 to 8.
+    let clos = (8, (1..=4).flat_map(|spine| (5..=8).map(move |leaf| (spine, leaf))).collect());
+    let usual = [(1, 4), (2, 6), (5, 3), (6, 1)];
+    for (plan, pairs, most_lost) in [
+        (ring(6), usual, 30),
+        (torus(), usual, 30),
+        (fat_tree(), usual, 30),
+        (clos, [(5, 8), (7, 6), (1, 8), (6, 2)], 15),
+    ] {
         let mut network = with_known_hosts(&plan);
-        let pairs = [(1, 4), (2, 6), (5, 3), (6, 1)];
         for round in 0..20 {
             network.path.clear();
             assert_eq!(network.ping(&pairs, MS(50)), [0; 4], "before round {round}");
@@ -106,7 +113,7 @@ fn a_cut_cable_is_gone_around_within_300_ms_and_a_mended_one_costs_nothing() {
             let end = ways[round * 7 % ways.len()];
             network.set_cable(end, false);
             let lost = network.ping(&pairs, MS(1_000));
-            assert!(lost.iter().all(|lost| *lost <= 30), "{lost:?} after cut {round}");
+            assert!(lost.iter().all(|lost| *lost <= most_lost), "{lost:?} after cut {round}");
             assert_eq!(network.ping(&pairs, MS(100)), [0; 4], "after cut {round}");
             network.set_cable(end, true);
             assert_eq!(network.ping(&pairs, MS(1_500)), [0; 4], "after mend {round}");
@@ -179,6 +186,7 @@ fn a_host_that_moves_is_followed_by_flows_that_led_to_it() {
         let lost = network.ping(&[(3, from as u8), (6, from as u8)], MS(1_000));
         assert_eq!(lost, [0; 2], "{from} to {to}");
         assert_eq!(network.flaps, []);
+        network.assert_pingall(1);
     }
 }
 

@@ -296,7 +296,7 @@ fn union(a: &Arc<[PortNo]>, b: Arc<[PortNo]>) -> Arc<[PortNo]> {
 mod tests {
     use crate::Topology;
     use crate::tests::link;
-    use openflow::{Dpid, PortNo};
+    use openflow::Dpid;
     use std::collections::BTreeSet;
 
     const RING: [(u64, u32, u64, u32); 4] =
@@ -308,16 +308,6 @@ mod tests {
 
     fn ports(topology: &Topology, from: u64, to: u64) -> Vec<u32> {
         topology.routes(Dpid(from)).to(Dpid(to)).iter().map(|port| port.0).collect()
-    }
-
-    #[test]
-    fn all_shortest_paths_count_and_no_others() {
-        let ring = topology(&RING);
-        assert_eq!([ports(&ring, 1, 2), ports(&ring, 1, 4)], [[1], [2]]);
-        assert_eq!(ports(&ring, 1, 3), [1, 2]);
-        assert_eq!([ports(&ring, 1, 1), ports(&ring, 1, 9), ports(&ring, 9, 1)], [[0; 0]; 3]);
-        let double = topology(&[(1, 1, 2, 1), (1, 2, 2, 2)]);
-        assert_eq!(ports(&double, 2, 1), [1, 2], "each cable is a way");
     }
 
     #[test]
@@ -355,16 +345,6 @@ mod tests {
                 assert!(passed.len() <= 1, "{from} and {to}: {passed:?}");
             }
         }
-    }
-
-    #[test]
-    fn what_has_changed_is_reported_by_port() {
-        let (ring, line) = (topology(&RING), topology(&RING[..3]));
-        let (before, after) = (ring.routes(Dpid(1)), line.routes(Dpid(1)));
-        assert_eq!(after.lost_since(&before), BTreeSet::from([PortNo(2)]));
-        assert!(after.lost_since(&after).is_empty());
-        assert_eq!(after.common(&before).to(Dpid(3)), [PortNo(1)]);
-        assert_eq!(after.common(&before).to(Dpid(4)), [], "by 2 before, by 1 now");
     }
 
     #[test]

@@ -71,50 +71,9 @@ fn links_are_found_by_where_they_end() {
     assert_eq!(topology.link_ports(Dpid(2)).collect::<Vec<_>>(), [PortNo(1), PortNo(2)]);
 }
 
-proptest! {
-    #[test]
-    fn every_component_gets_a_tree(
-        pairs in prop::collection::btree_set((1..7_u64, 1..7_u64), 0..20),
-    ) {
-        // Each cable has ports of its own.
-        let numbered = pairs.into_iter().filter(|(a, b)| a != b).zip(1..);
-        let links: Vec<Link> = numbered.map(|((a, b), n)| link(a, n, b, 100 + n)).collect();
-        let topology = Topology::new(links.iter().copied());
-        let turned = Topology::new(links.iter().map(|link| link.reversed()));
-        prop_assert_eq!(&topology.tree, &turned.tree, "either direction will do");
-        for dpid in (1..7).map(Dpid) {
-            let mut linked = BTreeSet::from([dpid]);
-            while links.iter().any(|link| match (linked.contains(&link.from), linked.contains(&link.to)) {
-                (true, false) => linked.insert(link.to),
-                (false, true) => linked.insert(link.from),
-                _ => false,
-            }) {}
-            let reached = topology.ways(dpid).len() + 1;
-            prop_assert_eq!(reached, linked.len(), "the tree reaches all that links do");
-        }
-        let switches: BTreeSet<Dpid> = topology.ends.keys().map(|end| end.0).collect();
-        let roots: BTreeSet<Option<Dpid>> = switches
-            .iter()
-            .map(|&dpid| topology.ways(dpid).into_keys().chain([dpid]).min())
-            .collect();
-        prop_assert_eq!(topology.tree.len() / 2, switches.len() - roots.len(), "without a loop");
-    }
-}
-
 /// Returns the ports of each switch that flood, of those that links end at.
 fn open(topology: &Topology) -> Vec<(u64, u32)> {
     topology.tree.keys().map(|(dpid, port)| (dpid.0, port.0)).collect()
-}
-
-#[test]
-fn of_the_ports_in_a_segment_that_the_tree_joins_already_the_lowest_floods() {
-    // A line of cables, and a foreign bridge between its ends.
-    let line = [link(1, 1, 2, 1), link(2, 2, 3, 1)];
-    let topology = Topology::with_segments(line, [link(1, 3, 3, 3)]);
-    assert_eq!(open(&topology), [(1, 1), (1, 3), (2, 1), (2, 2), (3, 1)]);
-    assert!(!topology.carries(Dpid(3), PortNo(3)), "it is for the port of switch 1 to answer");
-    assert_eq!(topology.segment(Dpid(3), PortNo(3)).len(), 2);
-    assert!(topology.segment(Dpid(1), PortNo(1)).is_empty(), "a cable");
 }
 
 #[test]
@@ -137,6 +96,7 @@ fn of_two_segments_between_the_same_components_one_joins_them() {
     let mut expected = [&cables[..], &[(1, 5), (3, 5), (2, 6)]].concat();
     expected.sort_unstable();
     assert_eq!(open(&topology), expected);
+    assert_eq!([5, 1].map(|port| topology.segment(Dpid(3), PortNo(port)).len()), [2, 0]);
 }
 
 #[test]
@@ -177,13 +137,15 @@ fn the_digest_is_the_same_in_every_build() {
 
 proptest! {
     #[test]
-    fn segments_extend_the_tree_of_cables_without_a_loop(
+    fn cables_and_segments_make_a_tree_that_reaches_all_that_they_join(
         pairs in prop::collection::btree_set((1..7_u64, 1..7_u64), 0..20),
         paths in prop::collection::btree_set((1..9_u64, 1..9_u64), 0..6),
     ) {
         let links: Vec<Link> =
             pairs.into_iter().zip(1..).map(|((a, b), n)| link(a, n, b, 100 + n)).collect();
         let cables = Topology::new(links.iter().copied());
+        let turned = Topology::new(links.iter().map(|link| link.reversed()));
+        prop_assert_eq!(&cables.tree, &turned.tree, "either direction will do");
         // A segment joins all that it touches without a loop: one port for each component and segment.
         let paths: Vec<Link> = paths.into_iter().zip(1..).map(|((a, b), n)| link(a, 200 + n, b, 300 + n)).collect();
         let all = Topology::with_segments(links.iter().copied(), paths.iter().copied());
@@ -196,7 +158,7 @@ proptest! {
             .collect();
         // Switches and groups are the nodes of a forest, and each port in the tree is an edge.
         prop_assert_eq!(all.tree.len() + roots.len(), switches.len() + groups.len());
-        for path in &paths {
+        for path in links.iter().chain(&paths) {
             let reaches = path.from == path.to || all.ways(path.from).contains_key(&path.to);
             prop_assert!(reaches, "{path:?}");
         }

@@ -60,6 +60,7 @@ fn the_newest_claim_to_an_address_wins() {
     directory.give_up(station(1), &[ip(1)]);
     assert_eq!(user(&directory), Some(station(2)));
     assert_eq!(directory.user_of(7, ip(1)), None, "not in another VLAN");
+    assert_eq!(directory.find(Station { vlan: 7, ..station(2) }), None);
 }
 
 #[test]

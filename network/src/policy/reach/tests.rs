@@ -358,6 +358,8 @@ fn flows_and_mirrors_get_past_rules_and_vlans() {
         ("tcp,actions=drop", "deny udp=7,mirror=2", &[], "allow"),
         ("tcp,actions=drop", "deny udp=7,mirror=5", &[], "deny"),
         ("udp,actions=drop", "allow udp=7,mirror=2", &[], "allow"),
+        ("priority=39000,udp,actions=normal", "deny udp=7", &[], "deny"),
+        ("priority=60000,udp,actions=normal", "deny udp=7", &[], "allow"),
         ("priority=60000,udp,actions=continue", "deny udp=7", &[], "deny"),
         ("priority=60000,udp,actions=output:2,continue", "deny udp=7", &[], "allow"),
         ("priority=60000,udp,actions=mod_nw_tos:32,continue", "deny udp,ip_dscp=0", &[], "allow"),
@@ -426,15 +428,6 @@ fn a_chain_steers_packets_past_the_flows_of_their_first_switch() {
             bench.outcome()
         );
     }
-}
-
-#[test]
-fn a_flow_that_decides_before_the_rules_can_break_a_deny() {
-    let mut bench = bench(&["deny tcp=22"], &["deny from=10.0.1.1,to=10.0.3.3,tcp=22"]);
-    bench.declare(&["priority=39000,tcp,actions=normal"]);
-    assert_eq!(bench.outcome(), "Holds");
-    bench.declare(&["priority=60000,tcp,actions=normal"]);
-    assert!(bench.outcome().ends_with("it arrives"));
 }
 
 #[test]
