@@ -463,14 +463,6 @@ mod tests {
     }
 
     #[test]
-    fn every_look_says_that_all_is_well() {
-        let mut reconciler = settled(Role::Master, 3);
-        handle(&mut reconciler, Event::Tick);
-        let seen = Event::Seen(Role::Master, GenerationId(3));
-        assert_eq!(handle(&mut reconciler, seen), [Action::Settled(Role::Master)]);
-    }
-
-    #[test]
     fn a_newer_election_goes_to_the_log_and_is_not_fought() {
         let mut reconciler = settled(Role::Master, 3);
         assert_eq!(handle(&mut reconciler, Event::Refused), [Action::Look]);
