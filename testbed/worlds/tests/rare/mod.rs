@@ -50,7 +50,7 @@ cases! {
     equal_source_becomes_master_first: 400_401_106, runs(weighted(usual(Answers)));
     source_without_cut_leaves_refused_answers: 1_700_500_324, runs(weighted(usual(Answers)));
     state_has_refused_changes: 1_700_200_128, runs(weighted(everyday(Apps)));
-    checkpoint_of_source_comes_late: 1_700_201_687, runs(weighted(everyday(Apps)));
+    checkpoint_of_source_comes_late: 1_700_201_998, runs(weighted(everyday(Apps)));
     answers_end_before_a_checkpoint: 1_200_401_316,
         runs(weighted(Scenario { delivery: ExactlyOnce, ..everyday(Answers) }));
     copies_of_an_earlier_feed_are_dropped: 1_700_200_034, runs(weighted(everyday(Apps)));
@@ -68,7 +68,7 @@ cases! {
     }));
     target_without_lease_awaits_last_checkpoint: 300_103_159, runs(weighted(usual(Answers)));
     session_ends_in_a_replay: 1_700_200_038, runs(weighted(everyday(Apps)));
-    later_heir_has_asked_already: 1_700_200_756, runs(weighted(everyday(Apps)));
+    later_heir_has_asked_already: 1_700_200_955, runs(weighted(everyday(Apps)));
     owner_offers_unplaced_copies: 1_700_903_588, runs(weighted(crashes(Guest)));
     winner_without_copies_asks_again: 13,
         runs(Scenario { delivery: BestEffort, only: Some(Fault::PeerStreamLost), ..usual(Answers) });
@@ -117,7 +117,7 @@ cases! {
     owner_reads_of_another_master: 100_200_435, runs(weighted(everyday(Answers)));
     winner_takes_position_of_refused_answers: 2_101_166, runs(everyday(Answers));
     candidate_asks_for_state: 1, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
-    restarted_owner_lacks_state: 201, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
+    restarted_owner_lacks_state: 522, runs(Scenario { protocol: Some(Direct), ..everyday(Apps) });
     master_asks_to_be_equal: 9_140_653, runs(Scenario { delivery: ExactlyOnce, ..everyday(Apps) });
     deposed_owner_rewinds: 3_030_112,
         runs(Scenario { delivery: ExactlyOnce, overload: true, ..crashes(Apps) });
@@ -145,11 +145,11 @@ cases! {
         runs(Scenario { everyday: true, delivery: ExactlyOnce, ..usual(Answers) });
     former_owner_is_asked_for_dropped_copies: 3_985,
         runs(Scenario { faults: 3, ..crashes(Answers) });
-    winner_loses_role_before_it_answers: 1_701_200_000,
+    winner_loses_role_before_it_answers: 1_701_200_314,
         runs(weighted(Scenario { delivery: ExactlyOnce, overload: true, ..everyday(Answers) }));
     refused_answers_are_bundled_again: 6_160_513,
         runs(Scenario { delivery: ExactlyOnce, faults: 4, ..crashes(Answers) });
-    source_offers_copies_after_refused_answers: 6_161_417,
+    source_offers_copies_after_refused_answers: 6_162_055,
         runs(Scenario { delivery: ExactlyOnce, faults: 4, ..crashes(Answers) });
     new_session_of_source_repeats_its_choice: 1_703_300_455, runs(by_checkpoint(lost_sessions(Answers)));
     source_declines_a_succession: 1, runs(by_checkpoint(everyday(Apps)));
