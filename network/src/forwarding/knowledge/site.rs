@@ -415,7 +415,11 @@ impl Site {
     }
 
     /// Acts as the log, and as the owners of the other switches.
-    fn record(&mut self, event: AppEvent) {
+    fn record(&mut self, mut event: AppEvent) {
+        // Each node's table of hosts has an order of its own.
+        if let AppEvent::Unplugged(hosts) = &mut event {
+            hosts.sort();
+        }
         let (text, dpid) = (format!("{event:?}"), Dpid(SELF));
         let both = |link: Link| [link, link.reversed()];
         match event {
