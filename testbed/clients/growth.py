@@ -188,7 +188,7 @@ def application(site: Site) -> None:
 
 def guest(site: Site) -> None:
     """A guest gives its switch as many flows as the size says."""
-    command = [ROOT / "target/guests/bin/osken-manager", "--ofp-listen-host", "127.0.0.1", "--ofp-tcp-listen-port", "6633", HERE / "growth_guest.py"]
+    command: list[str | Path] = [ROOT / "target/guests/bin/osken-manager", "--ofp-listen-host", "127.0.0.1", "--ofp-tcp-listen-port", "6633", HERE / "growth_guest.py"]
     environment = {"FLOWS": str(site.size), "EVENTLET_NO_GREENDNS": "yes"}
     site.callback(site.enter_context(subprocess.Popen(command, env=environment, stderr=subprocess.DEVNULL)).terminate)
     site.start_bridge(BATON_GUEST__ADDRESS="127.0.0.1:6633", BATON_GUEST__TIMEOUT_MS="5000")
@@ -258,8 +258,9 @@ def services(site: Site) -> None:
 def chains(site: Site) -> None:
     site.start_bridge()
     classes = [{"name": f"c{name}", "match": f"tcp,nw_dst={ip}", "through": ["ids"]} for name, ip in enumerate(site.addresses())]
-    edited = lambda: [*classes, {"name": "last", "match": f"udp,tp_dst={site.call}", "through": ["ids"]}]
-    site.declare(lambda: {"apps": {"chains": {"functions": {"ids": {"in": "s1:8", "out": "s1:9", "check": False}}, "classes": edited()}}})
+    section: dict[str, object] = {"functions": {"ids": {"in": "s1:8", "out": "s1:9", "check": False}}}
+    last = {"name": "last", "through": ["ids"]}
+    site.declare(lambda: {"apps": {"chains": section | {"classes": [*classes, last | {"match": f"udp,tp_dst={site.call}"}]}}})
 
 
 def multicast(site: Site) -> None:
@@ -270,8 +271,8 @@ def multicast(site: Site) -> None:
 
 def moves(site: Site) -> None:
     learn_hosts(site)
-    plans = lambda: [{"hosts": {ip: f"s1:{at + 1_000}"}, "deadline_s": 600 + site.call * (at == 0)} for at, ip in enumerate(site.hosts)]
-    site.declare(lambda: {"apps": {"moves": {f"m{at}": plan for at, plan in enumerate(plans())}}})
+    plans = {f"m{at}": {"hosts": {ip: f"s1:{at + 1_000}"}, "deadline_s": 600} for at, ip in enumerate(site.hosts)}
+    site.declare(lambda: {"apps": {"moves": plans | {"m0": plans["m0"] | {"deadline_s": 600 + site.call}}}})
 
 
 def experiment(site: Site) -> None:
