@@ -30,12 +30,13 @@ def test_another_node_answers_a_read(failure: Reply) -> None:
         assert len(second.asked) == 2
 
 
-def test_another_node_makes_a_change_that_was_not_begun() -> None:
+@pytest.mark.parametrize("name", ["s1", "e1"])
+def test_another_node_makes_a_change_that_was_not_begun(name: str) -> None:
     nobody = "127.0.0.1:1"
     with fake(NO_LEADER) as first, fake(FORGOTTEN) as second:
         with Client(f"{nobody},{first.admin},{second.admin}") as client:
-            client.forget("s1")
-        assert first.asked == second.asked == ["DELETE /v1/switches/s1"]
+            client.forget(name)
+        assert first.asked == second.asked == [f"DELETE /v1/switches/{name}"], "the node reads a bridge's name"
 
 
 @pytest.mark.parametrize("failure", [LOST, UNKNOWN])

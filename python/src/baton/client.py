@@ -5,6 +5,7 @@ from __future__ import annotations
 import getpass
 import json
 import os
+import re
 import socket
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
@@ -440,8 +441,8 @@ class Client:
 
     def _dpid(self, switch: str | int) -> str:
         """Returns a switch as the API takes it. Text that is no id may be the name of one connected bridge."""
-        # Only the node knows whether a name like s16 is that of a bridge with another id.
-        if isinstance(switch, str) and switch[:1] in ("s", "S") and switch[1:].isdecimal():
+        # Only the node knows whether a name like s16 or e1 is that of a bridge with another id.
+        if isinstance(switch, str) and re.fullmatch(r"s[0-9]+|[a-f][0-9a-f]{0,14}", switch, re.IGNORECASE):
             return switch
         try:
             return dpid_of(switch)
