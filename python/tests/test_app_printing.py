@@ -21,8 +21,11 @@ class Segment(TCP):  # type: ignore[misc]
     """A header that mypy knows. dpkt declares no types, so its own classes count as `Any`."""
 
 
-def test_find_has_the_type_of_its_argument() -> None:
-    assert assert_type(Packet(1, b"").find(Segment), "Segment | None") is None
+def test_find_has_the_type_of_its_argument_and_finds_only_whole_headers() -> None:
+    assert assert_type(Packet(1, bytes(12) + bytes.fromhex("884700001140")).find(Segment), "Segment | None") is None
+    for fragment, has_tcp in (("3c000001", True), ("3c000009", False), ("32000001", False)):
+        ipv6 = f"86dd 6000000000242c40 {'00' * 32} {fragment}00000007 0600010400000000"
+        assert (Packet(1, bytes(12) + bytes.fromhex(ipv6) + bytes(TCP())).find(TCP) is not None) == has_tcp
 
 
 def test_a_packet_shows_its_headers() -> None:

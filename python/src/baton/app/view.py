@@ -13,6 +13,8 @@ from .summary import headers_of
 Header = TypeVar("Header", bound=dpkt.Packet)
 
 _NO_ORIGIN = pb.Packet()
+# dpkt 1.9.8 reads a fragment's offset from the last extension header, and raises if that is of another kind.
+dpkt.ip6.IP6ExtensionHeader.frag_off = 0
 
 
 class Packet:
@@ -69,12 +71,13 @@ class Packet:
         """Returns the header of a protocol such as `dpkt.tcp.TCP`, or None if the packet has no whole one."""
         try:
             layer = self.ethernet
-        except dpkt.UnpackError:
+        except Exception:  # dpkt also raises errors such as IndexError for a malformed frame.
             return None
         while isinstance(layer, dpkt.Packet):
             if isinstance(layer, protocol):
                 return layer
-            layer = layer.data
+            is_later_fragment = any(it.frag_off for it in getattr(layer, "all_extension_headers", ()))
+            layer = None if is_later_fragment else layer.data
         return None
 
 
