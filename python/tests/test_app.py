@@ -91,6 +91,7 @@ def test_a_scan_is_blocked_at_the_limit_of_the_file() -> None:
     ("code", "error"),
     [
         (b"del switch.state['count']; 1 / 0", ZeroDivisionError),
+        (b"switch.state.popitem = None; switch.state.clear(); 1 / len(switch.state)", ZeroDivisionError),
         (b"switch.state['big'] = 'x' * 300_000", LimitError),
         (b"switch.state[''] = 1", LimitError),
         (b"switch.state[7] = 1", TypeError),

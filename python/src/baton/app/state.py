@@ -81,6 +81,11 @@ class State(MutableMapping[str, Any]):
         self._put(key, None)
         self._lent.pop(key, None)
 
+    def clear(self) -> None:
+        """Deletes all keys."""
+        for key in self:  # The inherited method sorts the keys again for each one.
+            del self[key]
+
     def __contains__(self, key: object) -> bool:
         """Returns whether there is such a key."""
         return key in self._items
