@@ -66,7 +66,7 @@ fn masked(
     }
 }
 
-/// Reads an address and perhaps a mask or the length of a prefix.
+/// Reads an address and perhaps a mask or the length of a prefix. The first byte alone will do before a slash, as in `10/8` and `0/0`.
 fn masked_address(
     piece: Piece<'_>,
     bits: u16,
@@ -75,7 +75,10 @@ fn masked_address(
     let Some((address, mask)) = piece.split_once("/") else {
         return Ok(Bits { value: parse(piece)?, mask: ones(bits) });
     };
-    let value = parse(address)?;
+    let value = match address.text().parse::<u8>() {
+        Ok(first) => u128::from(first) << (bits - 8),
+        Err(_) => parse(address)?,
+    };
     let is_length = mask.text().len() <= 3 && mask.text().bytes().all(|b| b.is_ascii_digit());
     let mask = match mask.text().parse::<u16>() {
         _ if !is_length => parse(mask)?,

@@ -36,6 +36,8 @@ fn a_rule_matches_what_it_says() {
         ("tcp,tp_dst=22,23|80", "tcp,tp_dst=80", "tcp,tp_dst=24"),
         ("udp tp_dst=8000-8080", "udp,tp_dst=8080", "udp,tp_dst=8081"),
         ("tcp=22,udp=dns", "udp6,tp_dst=53", "udp,tp_dst=22"),
+        ("ip,nw_src=10/8", "ip,nw_src=10.1.2.3", "ip,nw_src=255.1.2.3"),
+        ("tcp,nw_src=0/0", "tcp,nw_src=10.1.2.3", "udp,nw_src=10.1.2.3"),
         ("port=53", "udp,tp_dst=53", "sctp,tp_dst=53"),
         ("proto=icmp", "icmp6", "ipv6,nw_proto=1"),
         ("from=admins", "ip,nw_src=10.1.2.3", "ip,nw_src=10.0.0.6"),
