@@ -62,6 +62,11 @@ impl Core {
 }
 
 impl Archive {
+    /// Returns the cluster that a data directory belongs to, if that can be told.
+    pub fn cluster_of(dir: &Path) -> Option<u64> {
+        Identity::cluster_in(dir).ok()?
+    }
+
     /// Returns a backup of the data directory of a stopped node; `None` if no node has stored anything there.
     pub fn of_directory(dir: &Path, saved_at_ms: u64) -> Result<Option<Self>, StartError> {
         aside::complete_replacement(dir)?;

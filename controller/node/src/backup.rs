@@ -27,6 +27,13 @@ pub(crate) fn found_in(dir: &Path) -> Vec<(PathBuf, u64)> {
         .collect()
 }
 
+/// Returns the newest intact snapshot of `cluster` in `dir`. A [former](keep_former) cluster may have had its id, and more entries.
+pub(crate) fn last_of(dir: &Path, cluster: u64) -> Option<(Archive, PathBuf)> {
+    let is_former = |file: &Path| file.with_extension("").extension() == Some("former".as_ref());
+    let own = found_in(dir).into_iter().filter(|(file, of)| *of == cluster && !is_former(file));
+    own.rev().find_map(|(file, _)| Some((Archive::from_bytes(&fs::read(&file).ok()?).ok()?, file)))
+}
+
 fn origin(file: &Path) -> Option<Origin> {
     Origin::read(File::open(file).ok()?)
 }
@@ -173,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_files_of_the_own_cluster_are_rotated() {
+    fn only_the_files_of_the_own_cluster_are_rotated_and_recovered() {
         let dir = tempfile::tempdir().unwrap();
         let folder = keeping_two(NodeId(1), dir.path());
         for (saved_at_ms, cluster) in (1..).zip([7, 7, 7, 8, 8, 8]) {
@@ -182,6 +189,10 @@ mod tests {
         }
         let left = found_in(dir.path()).into_iter().map(|(_, cluster)| cluster);
         assert_eq!(Vec::from_iter(left), [7, 7, 8, 8]);
+        let last = |cluster| last_of(dir.path(), cluster).map(|(it, _)| it.origin.saved_at_ms);
+        assert_eq!([7, 8, 9].map(last), [Some(3), Some(6), None]);
+        keep_former(NodeId(1), &folder.backup);
+        assert_eq!(last(7), None);
     }
 
     #[test]

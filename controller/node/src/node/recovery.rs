@@ -67,10 +67,7 @@ impl Recovery {
         let (own, runs) = match Archive::of_damaged_directory(&config.data_dir, unix_ms()) {
             Ok(Some((own, lost))) => {
                 left_out = lost.filter(|_| snapshot.is_none());
-                let has_more = |(it, _): &(Archive, _)| {
-                    it.origin.cluster == own.origin.cluster
-                        && it.origin.applied > own.origin.applied
-                };
+                let has_more = |(it, _): &(Archive, _)| it.origin.applied > own.origin.applied;
                 if left_out.is_some()
                     && let Some(last) = last_snapshot(&config).filter(has_more)
                 {
@@ -91,7 +88,8 @@ impl Recovery {
                     StoreError::UnknownRelease(path) | StoreError::Damaged(Damage { path, .. }),
                 ),
             ) => {
-                let why = format!("{} is damaged, and the node has no snapshot", path.display());
+                let path = path.display();
+                let why = format!("{path} is damaged, and no snapshot is known to be this node's");
                 (snapshot, left_out) = Some(last_snapshot(&config).ok_or(unchanged(why))?).unzip();
                 (None, false)
             }
@@ -205,17 +203,13 @@ pub(super) async fn check_again(config: &Config, security: &Security) -> Result<
     Err(RunError::Unwanted(text))
 }
 
-/// Returns the newest intact snapshot that the node has saved by itself, and what it lacks.
+/// Returns the newest intact snapshot of the node's cluster in its `backup.dir`, and what it lacks.
 fn last_snapshot(config: &Config) -> Option<(Archive, String)> {
-    let found = crate::backup::found_in(&config.backup.beside(&config.data_dir).dir);
-    found.into_iter().rev().find_map(|(file, _)| {
-        let archive = Archive::from_bytes(&std::fs::read(&file).ok()?).ok()?;
-        let (last, file) = (archive.origin.applied, file.display());
-        let lacks = format!(
-            "any changes after entry {last} of the log; the data is damaged, so {file} is used"
-        );
-        Some((archive, lacks))
-    })
+    let dir = config.backup.beside(&config.data_dir).dir;
+    let (archive, file) = crate::backup::last_of(&dir, Archive::cluster_of(&config.data_dir)?)?;
+    let (last, file) = (archive.origin.applied, file.display());
+    let lacks = format!("any changes after entry {last} of the log");
+    Some((archive, format!("{lacks}; the data is damaged, so {file} is used")))
 }
 
 fn seeds(config: &Config) -> impl Iterator<Item = &String> {
