@@ -6,8 +6,8 @@
 use crate::consensus::{Consensus, StartError};
 use crate::core::Core;
 use crate::store::{
-    Archive, DataLevel, DirLock, Disk, Identity, KeptState, Origin, SnapshotFile, Space,
-    StoreError, aside, check_fit, intact_beginning,
+    Archive, DataLevel, DirLock, Identity, KeptState, Origin, SnapshotFile, Space, StoreError,
+    aside, check_fit, intact_beginning, whole_log,
 };
 use crate::types::{Entry, LogId};
 use openraft::EntryPayload;
@@ -71,10 +71,10 @@ impl Archive {
     pub fn of_directory(dir: &Path, saved_at_ms: u64) -> Result<Option<Self>, StartError> {
         aside::complete_replacement(dir)?;
         let Some(cluster) = Identity::cluster_in(dir)? else { return Ok(None) };
-        let data_level = DataLevel::open(dir)?;
+        DataLevel::open(dir)?;
         let _lock = DirLock::take(dir)?;
         let file = SnapshotFile::open(dir, Space::of(dir))?;
-        let (_disk, log) = Disk::open(dir, data_level)?;
+        let log = whole_log(dir)?;
         check_fit(dir, &file, &log)?;
         let mut state = file.state()?.unwrap_or_default();
         let last = replay(&mut state, file.covers(), log.entries.into_values());

@@ -190,25 +190,54 @@ impl Disk {
     }
 }
 
-/// Returns what precedes the first damaged record of the log under `dir`. It works on a copy, because sled overwrites what follows.
+/// Returns what [`Disk::open`] would find under `dir`, and leaves the log as it is.
+pub(crate) fn whole_log(dir: &Path) -> Result<LogData, StoreError> {
+    let mark = dir.join("log.mark");
+    let (_, acknowledged) = Mark::open(&mark).map_err(StoreError::io(&mark))?;
+    read_copy(dir, |_| true, |reader| Ok(reader.recover(acknowledged)?.0))
+}
+
+/// Returns what precedes the first damaged record of the log under `dir`.
 pub(crate) fn intact_beginning(dir: &Path) -> Result<LogData, StoreError> {
+    let mut log = LogData::default();
+    let read = |reader: Reader<'_>| {
+        log.purged = reader.get(PURGED)?;
+        reader.read_entries(log.purged, &mut log.entries)
+    };
+    // Without its index and its settings, sled replays its file as far as that is intact.
+    match read_copy(dir, |file| file.ends_with(FILE), read) {
+        Ok(()) | Err(StoreError::Damaged(_)) => Ok(log),
+        Err(error) => Err(error),
+    }
+}
+
+/// Reads a copy of the log's `wanted` files, because sled overwrites what follows a damaged record.
+fn read_copy<T>(
+    dir: &Path,
+    wanted: fn(&Path) -> bool,
+    read: impl FnOnce(Reader<'_>) -> Result<T, StoreError>,
+) -> Result<T, StoreError> {
     let (path, copy) = (dir.join(FOLDER), dir.join(COPY));
     let _ = std::fs::remove_dir_all(&copy);
-    // Without its index and its settings, sled replays its file as far as that is intact.
-    let copied =
-        std::fs::create_dir(&copy).and_then(|()| std::fs::copy(path.join(FILE), copy.join(FILE)));
-    let read = copied.map(|_| {
-        let mut log = LogData::default();
-        let _ = guarded(|| -> Result<(), StoreError> {
-            let db = open_sled(&copy).map_err(|e| engine_error(&copy, e))?;
-            let reader = Reader { db: &db, path: &copy };
-            log.purged = reader.get(PURGED)?;
-            reader.read_entries(log.purged, &mut log.entries)
-        });
-        log
+    let read = guarded(|| {
+        copy_files(&path, &copy, wanted).map_err(StoreError::io(&copy))?;
+        read(Reader { db: &open_sled(&copy).map_err(|e| engine_error(&path, e))?, path: &path })
     });
     let _ = std::fs::remove_dir_all(&copy);
-    read.map_err(StoreError::io(&path))
+    read.unwrap_or_else(|panic| Err(engine_damage(&path, panic)))
+}
+
+fn copy_files(from: &Path, to: &Path, wanted: fn(&Path) -> bool) -> io::Result<()> {
+    if from.is_dir() {
+        std::fs::create_dir_all(to)?;
+        for item in std::fs::read_dir(from)? {
+            let name = item?.file_name();
+            copy_files(&from.join(&name), &to.join(name), wanted)?;
+        }
+    } else if wanted(from) && from.try_exists()? {
+        std::fs::copy(from, to)?;
+    }
+    Ok(())
 }
 
 /// Reads and verifies all records.
@@ -622,16 +651,7 @@ mod tests {
     }
 
     fn copy(from: &Path, to: &Path) {
-        for item in std::fs::read_dir(from).unwrap() {
-            let item = item.unwrap();
-            let target = to.join(item.file_name());
-            if item.file_type().unwrap().is_dir() {
-                std::fs::create_dir_all(&target).unwrap();
-                copy(&item.path(), &target);
-            } else {
-                std::fs::copy(item.path(), target).unwrap();
-            }
-        }
+        copy_files(from, to, |_| true).unwrap();
     }
 
     #[test]

@@ -37,7 +37,7 @@ mod writer;
 
 pub use archive::{Archive, ArchiveError, Origin};
 pub use aside::{KeptState, Replacement, diverged_in, set_aside_in};
-pub(crate) use disk::{Disk, LogData, intact_beginning};
+pub(crate) use disk::{Disk, LogData, intact_beginning, whole_log};
 pub use identity::IdentityError;
 pub(crate) use identity::{DirLock, Identity};
 pub(crate) use level::DataLevel;

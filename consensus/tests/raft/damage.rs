@@ -27,13 +27,14 @@ async fn all_before_a_damaged_record_comes_back_and_nothing_wrong() {
         let mut bytes = whole.clone();
         bytes[whole.windows(name.len()).position(|it| it == name.as_bytes()).unwrap()] ^= 1;
         copy_dir(&data, &copy);
-        fs::write(copy.join("log/db"), bytes).unwrap();
+        fs::write(copy.join("log/db"), &bytes).unwrap();
 
         let (archive, left_out) = Archive::of_damaged_directory(&copy, 0).unwrap().unwrap();
         let found = Vec::from_iter(archive.state.nodes().keys().map(|node| node.0));
         // sled may have written the record again elsewhere.
         let intact = if left_out.is_some() { number - 1 } else { last };
         assert_eq!(found, Vec::from_iter(1..=intact), "record {number}: {left_out:?}");
+        assert!(fs::read(copy.join("log/db")).unwrap() == bytes, "record {number}: it was changed");
         fs::remove_dir_all(&copy).unwrap();
     }
 }
