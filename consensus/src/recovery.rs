@@ -71,7 +71,10 @@ impl Archive {
     pub fn of_directory(dir: &Path, saved_at_ms: u64) -> Result<Option<Self>, StartError> {
         aside::complete_replacement(dir)?;
         let Some(cluster) = Identity::cluster_in(dir)? else { return Ok(None) };
-        DataLevel::open(dir)?;
+        // A damaged `release` costs nothing: each record names its level too.
+        if let Err(newer @ StoreError::Newer { .. }) = DataLevel::open(dir) {
+            return Err(newer.into());
+        }
         let _lock = DirLock::take(dir)?;
         let file = SnapshotFile::open(dir, Space::of(dir))?;
         let log = whole_log(dir)?;

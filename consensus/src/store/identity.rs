@@ -42,12 +42,19 @@ impl Identity {
     }
 
     /// Returns the cluster that `dir` belongs to, without writing anything; `None` if it is no node's directory.
+    /// One flipped bit does no harm here, because the file's check tells which it is.
     pub(crate) fn cluster_in(dir: &Path) -> Result<Option<u64>, IdentityError> {
         let path = dir.join(FILE);
         let io = |source| IdentityError::Io { path: path.clone(), source };
         let Some(stored) = file::read(&path).map_err(io)? else { return Ok(None) };
-        let (_, cluster) = parse(&stored).ok_or(IdentityError::Unreadable(path))?;
-        Ok(Some(cluster))
+        let flipped = |bit: usize| {
+            let mut bytes = stored.clone();
+            *bytes.get_mut(bit / 8)? ^= 1 << (bit % 8);
+            parse(&bytes)
+        };
+        let bits = 0..8 * text(NodeId(u64::MAX), u64::MAX).len();
+        let found = parse(&stored).or_else(|| bits.into_iter().find_map(flipped));
+        Ok(Some(found.ok_or(IdentityError::Unreadable(path))?.1))
     }
 
     /// Returns the number of the node in `dir`, if it belongs to a cluster.

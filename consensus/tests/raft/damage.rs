@@ -21,6 +21,15 @@ async fn all_before_a_damaged_record_comes_back_and_nothing_wrong() {
     }
     cluster.stop(1).await;
     let (data, copy) = (cluster.dir(1), cluster.dir(9));
+    let intact = Archive::of_damaged_directory(&data, 0).unwrap();
+    for (file, at) in [("release", 0), ("identity", 0), ("identity", 26)] {
+        copy_dir(&data, &copy);
+        let mut bytes = fs::read(copy.join(file)).unwrap();
+        bytes[at] ^= 1;
+        fs::write(copy.join(file), bytes).unwrap();
+        assert_eq!(Archive::of_damaged_directory(&copy, 0).unwrap(), intact, "{file}, byte {at}");
+        fs::remove_dir_all(&copy).unwrap();
+    }
     let whole = fs::read(data.join("log/db")).unwrap();
     for number in 1..=last {
         let name = actor(number);

@@ -84,9 +84,7 @@ impl Recovery {
             Err(_) if snapshot.is_some() => (None, false),
             Err(
                 StartError::Identity(IdentityError::Unreadable(path))
-                | StartError::Store(
-                    StoreError::UnknownRelease(path) | StoreError::Damaged(Damage { path, .. }),
-                ),
+                | StartError::Store(StoreError::Damaged(Damage { path, .. })),
             ) => {
                 let path = path.display();
                 let why = format!("{path} is damaged, and no snapshot is known to be this node's");
