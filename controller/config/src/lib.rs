@@ -35,6 +35,7 @@ pub use names::{Named, bridge, in_decimal, switch};
 pub use ovsdb::Ovsdb;
 pub use seeds::ByName;
 pub use tables::FlowTables;
+pub use volume::data_dir;
 
 use migration::NodeId;
 use migration::gate::Limit;
@@ -221,7 +222,7 @@ impl Config {
         if let Some(by_name) = config.by_name.as_mut().filter(|it| it.founders > 0) {
             by_name.founded = Some(path.with_added_extension("founded"));
         }
-        let data_dir = volume::data_dir(&config.data_dir, platform::user_id());
+        let data_dir = data_dir(&config.data_dir, platform::user_id());
         Ok((file, Self { data_dir, ..config }))
     }
 

@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// Returns where `user` keeps the data if `node.data_dir` is `configured`. Data that exists is found whoever owns the volume now.
-pub(super) fn data_dir(configured: &Path, user: u32) -> PathBuf {
+pub fn data_dir(configured: &Path, user: u32) -> PathBuf {
     let own = configured.join(FOLDER);
     let has_data = ["identity", "log"].iter().any(|name| configured.join(name).exists());
     let is_shared = configured

@@ -221,6 +221,9 @@ async fn a_restore_without_members_says_how_to_name_them() {
     assert_eq!((code, advice), (4, "--members 1=127.0.0.1:6654\n"));
     let typed = [&restore[..], &advice.split_whitespace().collect::<Vec<_>>()].concat();
     assert_eq!(run(&typed).0, 0);
+    // The data is also found on a container's volume.
+    std::fs::rename(dir.path().join("data"), dir.path().join("baton-data")).unwrap();
+    assert_eq!(run(&["snapshot", "save", file, "--data-dir", dir.path().to_str().unwrap()]).0, 0);
 }
 
 #[test]

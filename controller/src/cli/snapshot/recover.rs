@@ -70,7 +70,8 @@ fn read_source(path: &Path) -> Result<(Archive, Option<String>), Failure> {
     if !path.is_dir() {
         return Ok((read(path, NOT_RECOVERED)?, None));
     }
-    let archive = Archive::of_damaged_directory(path, unix_ms());
+    let dir = baton_config::data_dir(path, platform::user_id());
+    let archive = Archive::of_damaged_directory(&dir, unix_ms());
     let archive = archive.map_err(|error| failure(RecoveryError::Unchanged(error.to_string())))?;
     archive.ok_or_else(|| failure(RecoveryError::NoData(path.to_owned())))
 }

@@ -97,7 +97,7 @@ async fn receive(
 }
 
 fn read_directory(dir: &Path) -> Result<Snapshot, Failure> {
-    match Archive::of_directory(dir, unix_ms()) {
+    match Archive::of_directory(&baton_config::data_dir(dir, platform::user_id()), unix_ms()) {
         Ok(Some(archive)) => {
             let bytes = archive.to_bytes().map_err(failure)?;
             Ok(Snapshot { bytes, counts: Some(snapshot_counts(&archive)) })
