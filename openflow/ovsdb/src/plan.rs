@@ -79,9 +79,11 @@ impl Plan {
                 reached: &sessions.connected,
                 overwrites,
             };
+            // The fail mode is the owner's choice, unless it has no OVSDB port.
+            let chooser = sessions.owner.filter(|owner| cluster.managers.contains_key(owner));
             planner.guarded(&list, |planner| {
                 planner.keep_list(&list);
-                if settings.secure && !bridge.is_secure {
+                if settings.secure && !bridge.is_secure && chooser.is_none_or(|it| it == me) {
                     planner.update(&list, "Bridge", parent, "fail_mode", "secure".into());
                 }
             });

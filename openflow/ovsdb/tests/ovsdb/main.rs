@@ -136,6 +136,17 @@ fn only_the_owner_replaces_a_setting() {
     let set_to = |ms| with(marked(1), "max_backoff", ms);
     assert!(writes(2, marked(1)) && writes(1, set_to(2_000)));
     assert!(!writes(2, set_to(2_000)) && !writes(1, set_to(1_000)));
+
+    let (mut database, mut cluster) = (bridge(&[marked(1)]), cluster(&[1], &[1]));
+    let row = json!({ "datapath_id": "1", "controller": ["uuid", "Controller0"] });
+    insert(&mut database, "Bridge", &[row]);
+    let secure = Settings { secure: true, ..Settings::default() };
+    let secures = |node, of: &Cluster| Plan::next(NodeId(node), &database, of, secure).is_some();
+    assert!(secures(2, &cluster), "the owner has no OVSDB port");
+    cluster.managers = cluster.controllers.clone();
+    assert!(secures(1, &cluster) && !secures(2, &cluster));
+    cluster.switches.insert(Dpid(1), Sessions::default());
+    assert!(secures(2, &cluster), "there is no owner");
 }
 
 #[test]
