@@ -402,6 +402,14 @@ async fn a_default_deny_closes_later_switches_until_the_file_drops_it() {
         let last = reply.differences.last().unwrap();
         assert_eq!((later(), last.removed.len()), ((0, false), 1), "{reply:?}");
     }
+    // The record of these switches takes two keys, and only the last switch shares its list with `*`.
+    let many = String::from_iter((100..1_100).map(|n| format!("s{n}: {{rules: [allow: tcp]}}, ")));
+    apply(&bench, &format!("switches: {{{many} s2000: }}\ndefault: deny")).await.unwrap();
+    for (named, stays) in [("s2000: ", true), (&*many, true), (&*format!("{many} s2000: "), false)]
+    {
+        apply(&bench, &format!("switches: {{{named}}}\nrules: []")).await.unwrap();
+        assert_eq!(later(), (0, stays), "only a file with all those switches opens the others");
+    }
     apply(&bench, "switches: {'*': , a: , b: }\ndefault: deny").await.unwrap();
     for other in [request(open), request(&closed), moved, pruned] {
         bench.client().await.apply(other).await.unwrap();

@@ -1,41 +1,51 @@
 //! The switches that a `default: deny` at the top of a file closes without naming them.
 //!
-//! They get the file's list as that of `*`. A key beside the lock records this, so that a later file takes only such a list
-//! back, and never one that somebody has written for `*`.
+//! They get the file's list as that of `*`. Keys beside the lock record that file's switches, so that a later file takes only
+//! such a list back, and never one that somebody has written for `*`.
 
+use super::difference::compare;
 use crate::operations::file::File;
-use network::{EVERY_SWITCH, PolicyChange};
+use network::EVERY_SWITCH;
+use openflow::Dpid;
 use state::{AppWrite, Fenced, Op, Ownership};
+use std::collections::BTreeMap;
 
 const KEY: &str = "closes-other-switches";
+/// Datapath ids that fit into one value.
+const IDS_PER_KEY: usize = 900;
 
-fn are_closed(state: &Ownership) -> bool {
-    state.apps().get(Fenced::APP).is_some_and(|items| items.contains_key(KEY))
+fn recorded(state: &Ownership) -> BTreeMap<String, String> {
+    let items = state.apps().get(Fenced::APP).into_iter().flat_map(|items| items.iter());
+    let parts = items.filter(|(key, _)| key.starts_with(KEY));
+    parts.map(|(key, item)| (key.clone(), item.value.clone())).collect()
 }
 
 /// Returns whether `*` has a list that was written for it.
 pub(super) fn are_named(state: &Ownership) -> bool {
     let list = state.policy().own_list_of(EVERY_SWITCH);
-    list.is_some_and(|it| !it.list.is_empty()) && !are_closed(state)
+    list.is_some_and(|it| !it.list.is_empty()) && recorded(state).is_empty()
 }
 
 /// Returns whether a file gives new lists to all switches of the one that has closed the others, and no longer closes those.
-pub(super) fn open_again(state: &Ownership, file: &File, change: &PolicyChange) -> bool {
-    let policy = state.policy();
-    let shared = policy.own_list_of(EVERY_SWITCH).filter(|it| it.switches.len() > 1);
-    // If each of those switches has rules of its own, none shares the list.
-    let denying = policy.lists.iter().filter(|it| shared.is_none() && it.list.denies_by_default);
-    let named = shared.into_iter().chain(denying).flat_map(|it| it.switches.keys());
-    let mut named = named.filter(|dpid| **dpid != EVERY_SWITCH).peekable();
-    are_closed(state)
-        && !file.switches.contains_key(&EVERY_SWITCH)
+pub(super) fn open_again(state: &Ownership, file: &File, prune: bool) -> bool {
+    let record = recorded(state);
+    let ids = record.values().flat_map(|ids| ids.split(',')).flat_map(str::parse::<Dpid>);
+    let mut named = ids.filter(|dpid| *dpid != EVERY_SWITCH).peekable();
+    !file.switches.contains_key(&EVERY_SWITCH)
         && named.peek().is_some()
-        && named.all(|dpid| change.lists.iter().any(|(switches, _)| switches.contains(dpid)))
+        && named.all(|it| file.list_of(it).is_some() || prune && file.switches.contains_key(&it))
 }
 
-/// Returns the step that updates the record, if it says something else.
-pub(super) fn record(state: &Ownership, closes: bool, reason: &str) -> Option<Op> {
-    let (app, key) = (Fenced::APP.to_owned(), KEY.to_owned());
-    let write = AppWrite { app, key, value: closes.then(|| "true".to_owned()), expects: None };
-    (are_closed(state) != closes).then(|| Op::SetApp { write, reason: reason.to_owned() })
+/// Returns the steps that update the record for a file that sets the list of `*`.
+pub(super) fn record(state: &Ownership, file: &File, reason: &str) -> Vec<Op> {
+    let known = recorded(state);
+    let closing = file.switches.keys().filter(|_| file.closes_others);
+    let ids = Vec::from_iter(closing.map(Dpid::to_string));
+    let parts = ids.chunks(IDS_PER_KEY).zip(0..);
+    let wanted = parts.map(|(ids, part)| (format!("{KEY}/{part}"), ids.join(",")));
+    let step = |(key, value)| {
+        let write = AppWrite { app: Fenced::APP.to_owned(), key, value, expects: None };
+        Op::SetApp { write, reason: reason.to_owned() }
+    };
+    compare(wanted, known, true, String::clone).1.into_iter().map(step).collect()
 }

@@ -213,7 +213,7 @@ impl Plan {
         } else if let Some(sets) = &mut change.sets {
             *sets = before.sets.clone().into_iter().chain(std::mem::take(sets)).collect();
         }
-        let opens = !job.is_tenant && others::open_again(&self.before, file, &change);
+        let opens = !job.is_tenant && others::open_again(&self.before, file, job.prune);
         change.lists.extend(opens.then(|| ([EVERY_SWITCH].into(), RuleList::default())));
         let sections = file.replaces.len()
             + usize::from(change.mode.is_some())
@@ -234,10 +234,7 @@ impl Plan {
         self.push(what, ops)?;
         self.steps.rotate_right(count);
         if opens || listed(EVERY_SWITCH) {
-            self.push(
-                what,
-                others::record(&self.before, file.closes_others, &job.requester.reason),
-            )?;
+            self.push(what, others::record(&self.before, file, &job.requester.reason))?;
         }
         let is_closed = |dpid: &&Dpid| {
             let own = list_of(&self.after, **dpid);
