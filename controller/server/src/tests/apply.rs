@@ -410,6 +410,14 @@ async fn a_default_deny_closes_later_switches_until_the_file_drops_it() {
         apply(&bench, &format!("switches: {{{named}}}\nrules: []")).await.unwrap();
         assert_eq!(later(), (0, stays), "only a file with all those switches opens the others");
     }
+    let exported = "switches: {'*': {rules: [allow: icmp], default: deny}}";
+    for (file, rules) in
+        [(&*closed, 1), (exported, 1), (open, 1), ("switches: {a: }\ndefault: deny", 0)]
+    {
+        apply(&bench, file).await.unwrap();
+        assert_eq!(later(), (rules, true), "{file}");
+    }
+    apply(&bench, &closed).await.unwrap();
     apply(&bench, "switches: {'*': , a: , b: }\ndefault: deny").await.unwrap();
     for other in [request(open), request(&closed), moved, pruned] {
         bench.client().await.apply(other).await.unwrap();

@@ -37,9 +37,13 @@ pub(super) fn open_again(state: &Ownership, file: &File, prune: bool) -> bool {
 }
 
 /// Returns the steps that update the record for a file that sets the list of `*`.
-pub(super) fn record(state: &Ownership, file: &File, reason: &str) -> Vec<Op> {
+///
+/// A file that writes out a list that `is_same` may be an export, or may mean that list. So only `*` stays in the record:
+/// a `default: deny` still replaces the list, and no file opens the switches without naming `*`.
+pub(super) fn record(state: &Ownership, file: &File, is_same: bool, reason: &str) -> Vec<Op> {
     let known = recorded(state);
-    let closing = file.switches.keys().filter(|_| file.closes_others);
+    let repeats = |dpid: &Dpid| *dpid == EVERY_SWITCH && is_same && !known.is_empty();
+    let closing = file.switches.keys().filter(|dpid| file.closes_others || repeats(dpid));
     let ids = Vec::from_iter(closing.map(Dpid::to_string));
     let parts = ids.chunks(IDS_PER_KEY).zip(0..);
     let wanted = parts.map(|(ids, part)| (format!("{KEY}/{part}"), ids.join(",")));

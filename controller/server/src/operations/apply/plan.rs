@@ -234,7 +234,8 @@ impl Plan {
         self.push(what, ops)?;
         self.steps.rotate_right(count);
         if opens || listed(EVERY_SWITCH) {
-            self.push(what, others::record(&self.before, file, &job.requester.reason))?;
+            let is_same = list_of(&self.before, EVERY_SWITCH) == list_of(&self.after, EVERY_SWITCH);
+            self.push(what, others::record(&self.before, file, is_same, &job.requester.reason))?;
         }
         let is_closed = |dpid: &&Dpid| {
             let own = list_of(&self.after, **dpid);
