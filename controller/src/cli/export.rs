@@ -37,12 +37,18 @@ pub(super) async fn export(api: &mut Api, view: View) -> Result<(), Failure> {
     let switches = list(api, None, None, view, false).await?;
     let policy = policy::show(api, view).await?;
     let name = naming(&super::switch::all(api).await?);
-    let mut switches: BTreeMap<_, _> =
-        switches.into_iter().map(|switch| (name(&switch.dpid), objects(switch))).collect();
+    // A tenant sees neither the mode nor the list of `*`.
+    let (is_tenant, every) = (policy.forwarding.is_empty(), network::EVERY_SWITCH.to_string());
+    let listed = BTreeSet::from_iter(policy.lists.iter().flat_map(|list| &list.switches));
+    let may_have_list =
+        |dpid: &String| is_tenant || listed.contains(&every) || listed.contains(dpid);
+    let switches =
+        switches.into_iter().map(|it| (name(&it.dpid), objects(may_have_list(&it.dpid), it)));
+    let mut switches = BTreeMap::from_iter(switches);
     for (dpid, list) in
         policy.lists.iter().flat_map(|list| list.switches.iter().map(move |dpid| (dpid, list)))
     {
-        let is_all = *dpid == network::EVERY_SWITCH.to_string();
+        let is_all = *dpid == every;
         let objects = switches.entry(if is_all { "*".to_owned() } else { name(dpid) }).or_default();
         objects.insert("rules".to_owned(), list.rules.iter().map(rule).collect());
         objects.extend(list.default_deny.then(|| ("default".to_owned(), "deny".into())));
@@ -88,11 +94,12 @@ fn if_permitted<T>(section: &str, read: Result<T, Failure>) -> Result<Option<T>,
     }
 }
 
-fn objects(switch: ListDeclaredReply) -> Objects {
+/// Flows in the form of release 0.2's rules become rules, unless those would replace a list, be it the switch's own or that of `*`.
+fn objects(may_have_list: bool, switch: ListDeclaredReply) -> Objects {
     let ListDeclaredReply { mut objects, table, .. } = switch;
     // Connections and services get their flows again.
     objects.retain(|object| !is_managed(&object.name, &object.actor));
-    let (rules, of_rules) = rules_among(&objects, table);
+    let (rules, of_rules) = rules_among(if may_have_list { &[] } else { &objects }, table);
     objects.retain(|object| object.kind != "flow" || !of_rules.contains(&object.name));
     let mut lists = BTreeMap::<_, Vec<Value>>::new();
     for object in objects {

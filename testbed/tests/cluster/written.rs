@@ -125,6 +125,18 @@ async fn an_export_changes_nothing_in_its_cluster_and_gives_an_empty_one_the_sam
     let empty = start_cluster(options()).await;
     apply(&empty, &file, &[], DONE).await;
     assert_eq!(state(&empty).await, declared);
+    drop(empty);
+
+    let lab = start(1).await;
+    // Such a flow may be a rule of release 0.2, and is exported as one only where no list applies.
+    let flow = "flows: ['priority=59999,udp,actions=drop']";
+    for (more, flows) in
+        [("s8: ", 0), ("s8: {default: deny, FLOW}", 1), ("'*': {default: deny}", 2)]
+    {
+        let file = format!("switches: {{s1: {{FLOW}}, {more}}}").replace("FLOW", flow);
+        apply(&lab.cluster, &file, &[], DONE).await;
+        assert_eq!(export(&lab.cluster).await.matches("59999").count(), flows, "{file}");
+    }
 }
 
 mod long {
