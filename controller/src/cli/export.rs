@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The sections of the file. Those that the user may not read are left out.
 #[derive(Debug, Serialize)]
 struct File {
-    /// The sections of the policy that are not empty, apart from the rules.
+    /// The sections of the policy, apart from the rules. Empty ones are there, since `apply` keeps those that a file omits.
     #[serde(flatten)]
     policy: Map<String, Value>,
     switches: BTreeMap<String, Objects>,
@@ -26,8 +26,8 @@ struct File {
     connections: Option<Vec<Value>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     placement: Option<Value>,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    apps: BTreeMap<String, Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    apps: Option<BTreeMap<String, Value>>,
 }
 
 /// What one switch has, by its keys in the file.
@@ -36,7 +36,8 @@ type Objects = BTreeMap<String, Value>;
 pub(super) async fn export(api: &mut Api, view: View) -> Result<(), Failure> {
     let switches = list(api, None, None, view, false).await?;
     let policy = policy::show(api, view).await?;
-    let name = naming(&super::switch::all(api).await?);
+    let known = super::switch::all(api).await?;
+    let name = naming(&known);
     // A tenant sees neither the mode nor the list of `*`.
     let (is_tenant, every) = (policy.forwarding.is_empty(), network::EVERY_SWITCH.to_string());
     let listed = BTreeSet::from_iter(policy.lists.iter().flat_map(|list| &list.switches));
@@ -60,12 +61,19 @@ pub(super) async fn export(api: &mut Api, view: View) -> Result<(), Failure> {
             .insert("bonds".to_owned(), all.iter().map(|it| json!(it.ports)).collect());
     }
     switches.retain(|_, objects| !objects.is_empty());
+    // `--prune` empties only the switches that a file names.
+    let all = (!is_tenant).then(|| "*".to_owned()).into_iter();
+    for switch in all.chain(known.iter().map(|it| name(&it.dpid))) {
+        if switches.len() < state::MAX_SWITCHES {
+            switches.entry(switch).or_default();
+        }
+    }
     let file = File {
-        policy: sections(&policy),
+        policy: if is_tenant { Map::new() } else { sections(&policy) },
         switches,
         connections: if_permitted("connections", connections(api, view).await)?,
         placement: if_permitted("placement", placement(api, view, name).await)?,
-        apps: if_permitted("apps", super::apps::configs(api).await)?.unwrap_or_default(),
+        apps: if_permitted("apps", super::apps::configs(api).await)?,
     };
     let format = if api.output() == Format::Json { Format::Json } else { Format::Yaml };
     out::show(format, &file, |_| String::new())
@@ -121,11 +129,7 @@ fn sections(policy: &Policy) -> Map<String, Value> {
         ("routes", json!(policy.routes)),
         ("expect", policy.expect.iter().map(rule).collect()),
     ];
-    let is_empty = |value: &Value| [json!(""), json!({}), json!([])].contains(value);
-    all.into_iter()
-        .filter(|(_, value)| !is_empty(value))
-        .map(|(key, value)| (key.to_owned(), value))
-        .collect()
+    all.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
 }
 
 fn rule(rule: &baton_proto::admin::Rule) -> Value {

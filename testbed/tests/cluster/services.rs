@@ -39,7 +39,7 @@ mod long {
         }
         expect(&lab.cluster, "app set moves status 1", USAGE).await;
         expect(&lab.cluster, "schedule show", 3).await;
-        assert!(expect(&lab.cluster, "export", DONE).await.json["apps"].is_null());
+        assert_eq!(expect(&lab.cluster, "export", DONE).await.json["apps"].to_string(), "{}");
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -118,7 +118,7 @@ async fn an_export_changes_nothing_in_its_cluster_and_gives_an_empty_one_the_sam
         let done = apply(&cluster, text, &["--prune"], DONE).await;
         let is_same =
             |part: &Value| ["added", "changed", "removed"].iter().all(|it| part[it] == json!([]));
-        assert!(items(&done.json).count() == 5 && items(&done.json).all(is_same), "{done}");
+        assert!(items(&done.json).count() == 7 && items(&done.json).all(is_same), "{done}");
     }
     drop(cluster);
 
@@ -128,6 +128,7 @@ async fn an_export_changes_nothing_in_its_cluster_and_gives_an_empty_one_the_sam
     drop(empty);
 
     let lab = start(1).await;
+    let saved = export(&lab.cluster).await;
     // Such a flow may be a rule of release 0.2, and is exported as one only where no list applies.
     let flow = "flows: ['priority=59999,udp,actions=drop']";
     for (more, flows) in
@@ -137,6 +138,10 @@ async fn an_export_changes_nothing_in_its_cluster_and_gives_an_empty_one_the_sam
         apply(&lab.cluster, &file, &[], DONE).await;
         assert_eq!(export(&lab.cluster).await.matches("59999").count(), flows, "{file}");
     }
+    let later = "switches: {s8: }\nsets: {a: [10.0.0.1]}\napps: {x: 1}";
+    apply(&lab.cluster, later, &["--prune"], DONE).await;
+    apply(&lab.cluster, &saved, &["--prune"], DONE).await;
+    assert_eq!(export(&lab.cluster).await, saved);
 }
 
 mod long {
