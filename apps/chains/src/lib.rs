@@ -48,8 +48,9 @@ impl Service for Chains {
         });
         let choices = choose(&section, network, plan)?;
         let (mut tags, mut classes) = (Tags::of(plan)?, Vec::new());
+        let room = tags.room(&section);
         let vlans =
-            if choices.is_empty() { BTreeSet::new() } else { tags::vlans_in_use(network, plan) };
+            if choices.is_empty() { [].into() } else { tags::vlans_in_use(network, room, plan) };
         for class in &section.classes {
             let mut fault = class.through.iter().find_map(|name| choices[name].1.clone());
             let through: Option<Vec<_>> =
@@ -179,13 +180,21 @@ mod tests {
     fn a_change_alters_no_entry_in_place_but_the_classes() {
         let old = plan(BTreeMap::new(), Some(WEB)).unwrap();
         assert_eq!(plan(old.state.clone(), Some(WEB)).unwrap().entries, old.entries);
-        let new = plan(old.state, Some(&WEB.replace(r#"["ids", "proxy"]"#, r#"["proxy", "ids"]"#)))
-            .unwrap();
+        let swapped = WEB.replace(r#"["ids", "proxy"]"#, r#"["proxy", "ids"]"#);
+        let new = plan(old.state.clone(), Some(&swapped)).unwrap();
         let altered = new
             .entries
             .iter()
             .filter(|(name, it)| old.entries.get(*name).is_some_and(|was| was != *it));
         assert_eq!(Vec::from_iter(altered.map(|(name, it)| (&**name, it.0))), [("classes", 1)]);
+        let mut network = Network::leaves_and_spines(2, 2, 1);
+        let host = network.hosts[0].clone();
+        network.hosts.extend((1..200).map(|vlan| baton_app::Host { vlan, ..host.clone() }));
+        let many = Plan::of(&Chains, &network, old.state, Some(WEB)).unwrap();
+        assert!(many.notes.iter().any(|it| it.contains("from 127 on")), "{:?}", many.notes);
+        assert!(
+            old.entries.iter().all(|(name, it)| name == "classes" || many.entries[name] == *it)
+        );
         let none = plan(new.state, None).unwrap();
         assert!(none.entries.is_empty() && none.state.is_empty());
     }

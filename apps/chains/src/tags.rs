@@ -27,6 +27,14 @@ impl Tags {
         Ok(Self { last, pairs: BTreeMap::new(), before: pairs })
     }
 
+    /// Returns how many VLANs leave half of the tags for the next change, and keep the classifier below 16,000 cases.
+    pub(crate) fn room(&self, section: &crate::Section) -> usize {
+        let chains = BTreeSet::from_iter(section.classes.iter().map(|it| &it.through));
+        let free = usize::from(PAIRS).saturating_sub(self.before.len()).min(usize::from(PAIRS / 2));
+        (free / chains.into_iter().flatten().count().max(1))
+            .min(16_000 / section.classes.len().max(1))
+    }
+
     /// Returns the tag of a step's requests.
     pub(crate) fn take(&mut self, meaning: &str) -> Outcome<u16> {
         let key = format!("{:x}", digest(meaning));
@@ -52,7 +60,7 @@ impl Tags {
 }
 
 /// Returns the VLANs that ports name or hosts are in, with 0 for frames without one.
-pub(crate) fn vlans_in_use(network: &Network, plan: &mut Plan) -> BTreeSet<u16> {
+pub(crate) fn vlans_in_use(network: &Network, room: usize, plan: &mut Plan) -> BTreeSet<u16> {
     let named: BTreeSet<u16> = network
         .switches
         .values()
@@ -65,8 +73,15 @@ pub(crate) fn vlans_in_use(network: &Network, plan: &mut Plan) -> BTreeSet<u16> 
     // A host on a port without settings can invent VLANs, and must not use up the tags.
     let seen: BTreeSet<u16> =
         network.hosts.iter().map(|host| host.vlan).filter(|vlan| *vlan < FIRST).collect();
-    named.range(..FIRST).copied().chain(seen.into_iter().take(MAX_UNNAMED)).chain([0]).collect()
+    let sure = named.range(..FIRST).chain(seen.iter().take(MIN_SEEN)).chain(&[0]);
+    let mut vlans: BTreeSet<u16> = sure.copied().collect();
+    let mut others = (&seen - &vlans).into_iter();
+    vlans.extend(others.by_ref().take(room.saturating_sub(vlans.len())));
+    if let Some(vlan) = others.next() {
+        plan.lacks(format!("too many VLANs: from {vlan} on, those that no port names drop matching traffic; next: baton port add"));
+    }
+    vlans
 }
 
-/// VLANs that no port names, and that get tags because hosts are in them.
-const MAX_UNNAMED: usize = 16;
+/// VLANs of hosts that get tags even without room.
+const MIN_SEEN: usize = 16;
