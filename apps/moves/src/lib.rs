@@ -90,9 +90,18 @@ impl Service for Moves {
         for key in plan.state.keys() {
             movers.extend(id_in(key).zip(plan.get(key).ok().flatten()));
         }
+        // All moves to a port restore the same: what it had before the first, or when a host arrived.
+        let mut open = Vec::from_iter(movers.values().filter(|it| it.is_held()));
+        open.sort_by_key(|it| std::cmp::Reverse(it.since_ms));
+        let mut replaced = BTreeMap::from_iter(open.iter().map(|it| (it.to, it.replaced.clone())));
         for mover in movers.values_mut() {
             start::find_port(mover, network, plan)?;
             mover.advance(network, section.contains_key(&mover.of.0));
+            if (mover.phase, mover.since_ms) == (Phase::Arrived, network.unix_ms) {
+                let (dpid, port) = mover.place();
+                let kept = network.switches.get(&dpid).and_then(|it| it.vlans.of(port));
+                replaced.insert(mover.to, kept.map(ToString::to_string));
+            }
         }
         restore_ports(&movers, network, plan)?;
         movers.retain(|_, it| {
@@ -107,6 +116,9 @@ impl Service for Moves {
                     plan.fails(format!("{name}: {why}"));
                 }
             }
+        }
+        for mover in movers.values_mut().filter(|it| it.is_held()) {
+            mover.replaced = replaced.get(&mover.to).unwrap_or(&mover.replaced).clone();
         }
         record(&movers, &section, network, plan)?;
         add_entries(&movers, &section, network, plan);
@@ -339,9 +351,13 @@ mod tests {
 
     #[test]
     fn the_deadline_and_a_withdrawal_release_the_frames_and_restore_the_port() {
-        for (ms, section, word) in [(5_000, Some(BOTH), "returned"), (1, None, "")] {
+        let first = r#"{"a": {"hosts": {"10.0.1.1": "s2:9"}, "deadline_s": 4}}"#;
+        let both = first.replace("}}", "},") + &BOTH[1..].replace("0/24", "2");
+        for (ms, section, word) in [(1_000, Some(&*both), "returned"), (1, None, "")] {
             let (mut network, mut plan) = (network(), Plan::default());
-            after(1, &mut network, &mut plan, Some(BOTH));
+            after(1, &mut network, &mut plan, Some(first));
+            network.switches.get_mut(&NEW.0).unwrap().vlans = Vlans::new(plan.ports[&NEW].clone());
+            _ = [1, 4_000].map(|ms| after(ms, &mut network, &mut plan, Some(&both)));
             assert_eq!(after(ms, &mut network, &mut plan, section), (word.into(), true));
             assert_eq!(plan.ports[&NEW], None);
             assert_eq!(after(DRAIN_MS, &mut network, &mut plan, section), (word.into(), false));
