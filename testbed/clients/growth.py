@@ -348,8 +348,7 @@ SUBJECTS: dict[str, tuple[int, Callable[[Site], None], list[Feature]]] = {
         Feature(GROWS, "node lead {node}", lambda site: site.client.lead(site.node)),
     ]),
     "connected-switches": (16, connected_network, [CONNECTIONS, EXPORT, Feature(GROWS, "flow list", lambda site: site.client.declared())]),
-    # After `connect`, the leader plans all connections again.
-    "connections": (300, connections, [CONNECTIONS, *DECLARED, ADD_FLOW, Feature(GROWS, "connect {host} {other}")]),
+    "connections": (300, connections, [CONNECTIONS, *DECLARED, ADD_FLOW, Feature(SAME, "connect {host} {other}")]),
     "flows": (5_000, flows, [
         Feature(GROWS, "flow list s1", lambda site: site.client.declared("s1")),
         Feature(GROWS, "flow diff s1"),

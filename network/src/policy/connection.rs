@@ -16,7 +16,7 @@ use crate::hosts::transit::paths_between_ports;
 use crate::{HostName, Names, NoHost, NoPath, Station, Topology, Transit, Vlans};
 use openflow::{Action, Dpid, FlowMod, GroupId, Match, PortNo, TableId, key, ofctl};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Two hosts that are to reach each other.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -80,6 +80,33 @@ pub enum NoRoute {
     Twice(String),
 }
 
+/// A host, and its location.
+type End = (Station, (Dpid, PortNo));
+
+/// Returns the connections that have no route, or whose hosts have moved. While links and VLANs stay, no others need a plan.
+///
+/// Returns `None` if one of them joins the same hosts as a connection that stays, because their names then decide between them.
+pub fn unsettled<'a, K>(
+    all: impl Iterator<Item = (K, &'a Pair, Option<&'a Route>)>,
+    names: &Names<'_>,
+) -> Option<Vec<K>> {
+    let sorted = |[one, other]: [Station; 2]| [one.min(other), one.max(other)];
+    let (mut found, mut wanted, mut joined) = (Vec::new(), BTreeSet::new(), Vec::new());
+    for (key, pair, route) in all {
+        let ends = pair.ends(names, route).ok();
+        match route
+            .filter(|route| ends.map(|it| it.map(Some)) == Some([route.end(0), route.end(1)]))
+        {
+            Some(route) => joined.push(sorted(route.stations)),
+            None => {
+                found.push(key);
+                wanted.extend(ends.map(|ends| sorted(ends.map(|(station, _)| station))));
+            }
+        }
+    }
+    (!joined.iter().any(|stations| wanted.contains(stations))).then_some(found)
+}
+
 impl Pair {
     /// Returns the pair of two hosts, in whichever order they are named.
     pub fn new(one: HostName, other: HostName, vlan: Option<u16>) -> Self {
@@ -92,13 +119,18 @@ impl Pair {
         format!("{one}-{other}{}", vlan.unwrap_or_default())
     }
 
-    /// Returns the route that the pair should have now; `last` is the one that it has.
-    pub fn route(&self, map: &Map<'_>, last: Option<&Route>) -> Result<Route, NoRoute> {
-        let end = |side: usize| match map.names.host(self.hosts[side], self.vlan) {
+    /// Returns both hosts with their locations. One that is unknown now is where the `last` route has it.
+    fn ends(&self, names: &Names<'_>, last: Option<&Route>) -> Result<[End; 2], NoHost> {
+        let end = |side: usize| match names.host(self.hosts[side], self.vlan) {
             Ok(host) => Ok((host.station, host.place())),
             Err(error) => last.and_then(|route| route.end(side)).ok_or(error),
         };
-        let ((one, from), (other, to)) = (end(0)?, end(1)?);
+        Ok([end(0)?, end(1)?])
+    }
+
+    /// Returns the route that the pair should have now; `last` is the one that it has.
+    pub fn route(&self, map: &Map<'_>, last: Option<&Route>) -> Result<Route, NoRoute> {
+        let [(one, from), (other, to)] = self.ends(map.names, last)?;
         if from == to {
             return Err(NoRoute::SamePort);
         }
@@ -162,7 +194,7 @@ impl Map<'_> {
 
 impl Route {
     /// Returns one of the two hosts, and its location.
-    fn end(&self, side: usize) -> Option<(Station, (Dpid, PortNo))> {
+    fn end(&self, side: usize) -> Option<End> {
         let (first, last) = (self.legs.first()?.transit, self.legs.last()?.transit);
         Some((self.stations[side], [(first.dpid, first.in_port), (last.dpid, last.out_port)][side]))
     }
@@ -256,6 +288,23 @@ mod tests {
         assert!(matches!(square.route(None), Err(NoRoute::Host(NoHost::Unknown(_)))));
         square.plug(2, 0, 2, 7);
         assert_eq!(switches(&square.route(Some(&first)).unwrap()), [1, 2]);
+    }
+
+    #[test]
+    fn only_new_connections_and_those_of_moved_hosts_are_unsettled() {
+        let mut square = Square::new(0);
+        let route = square.route(None).unwrap();
+        let pair =
+            |one: &str, other: &str| Pair::new(one.parse().unwrap(), other.parse().unwrap(), None);
+        let (old, twin) = (pair("02:00:00:00:00:02", "10.0.0.1"), pair("10.0.0.1", "10.0.0.2"));
+        let with = |square: &Square, new: &Pair| {
+            let all = [("old", &old, Some(&route)), ("new", new, None)];
+            unsettled(all.into_iter(), &Names::find(&square.directory, |_| true))
+        };
+        assert_eq!(with(&square, &pair("10.0.0.1", "10.0.0.3")), Some(vec!["new"]));
+        assert_eq!(with(&square, &twin), None);
+        square.plug(2, 0, 2, 7);
+        assert_eq!(with(&square, &twin), Some(vec!["old", "new"]));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use network::connection::Pair;
 use openflow::Dpid;
 use state::{Connection, ObjectKind, Op, Ownership};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use tokio_stream::StreamExt;
 use tonic::Status;
 
@@ -55,9 +56,13 @@ impl Operations {
     ) -> Result<proto::ListConnectionsReply, Status> {
         self.catch_up_if(request.linearizable).await?;
         let (node, directory) = (&self.node, self.node.registry.hosts.directory());
-        let all = plan(&node.consensus, &self.topology(), &directory, &node.flow_tables, &|dpid| {
-            node.registry.port_names(dpid)
-        });
+        let all = plan(
+            &node.consensus,
+            Arc::new(self.topology()),
+            &directory,
+            &node.flow_tables,
+            &|dpid| node.registry.port_names(dpid),
+        );
         let switches: BTreeSet<Dpid> =
             all.iter().flat_map(objects_of).map(|(dpid, ..)| dpid).collect();
         let owners = ask_owners(node);
