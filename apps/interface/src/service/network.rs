@@ -1,7 +1,7 @@
 //! The network, as a service sees it.
 
 use super::entries::Entries;
-use super::{PortVlans, Routing, Vlans};
+use super::{Routing, Vlans};
 use crate::{Host, Link, Outcome};
 use openflow::{Dpid, MacAddr, PortNo};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -97,21 +97,6 @@ impl Network {
         )
     }
 
-    /// Returns the declarations that give a port these settings, by their names. A port that `is_declared` by name stays so.
-    pub fn port_texts(
-        &self,
-        (dpid, port): Place,
-        settings: Option<&PortVlans>,
-        is_declared: impl Fn(String) -> bool,
-    ) -> BTreeMap<String, Option<String>> {
-        let mut names = self.switches.get(&dpid).into_iter().flat_map(|it| &it.ports);
-        let named = names.find(|(name, it)| **it == port && is_declared(name.to_string()));
-        let number = port.to_string();
-        let name = named.map_or(&number, |it| it.0);
-        let text = settings.map(|it| it.to_string().replacen(&number, name, 1));
-        BTreeMap::from_iter([(number.clone(), None), (name.clone(), text)])
-    }
-
     /// Returns the host of each IP address. If several VLANs use an address, the lowest counts.
     pub fn hosts_by_address(&self) -> BTreeMap<IpAddr, &Host> {
         Host::by_address(&self.hosts)
@@ -176,12 +161,7 @@ mod tests {
 
     #[test]
     fn a_place_is_read_in_each_spelling() {
-        let mut network = Network::leaves_and_spines(12, 1, 1);
-        network.switches.get_mut(&Dpid(1)).unwrap().ports.insert("vm0".into(), PortNo(4));
-        let (place, settings) = ((Dpid(1), PortNo(4)), "port=4,tag=4".parse().ok());
-        let texts = |has| format!("{:?}", network.port_texts(place, settings.as_ref(), |_| has));
-        assert_eq!(texts(true), r#"{"4": None, "vm0": Some("port=vm0,tag=4")}"#);
-        assert_eq!(texts(false), r#"{"4": Some("port=4,tag=4")}"#);
+        let network = Network::leaves_and_spines(12, 1, 1);
         for text in ["s12:4", " S12:4 ", "c:4", "0x0c:4", "00:00:00:00:00:00:00:0c:4"] {
             assert_eq!(network.place(text).unwrap(), (Dpid(12), PortNo(4)), "{text}");
         }

@@ -232,11 +232,13 @@ impl Planner {
             })
         };
         for (&(dpid, port), settings) in &plan.ports {
-            let declared = inputs.declared.get(&dpid).map(|it| &it.objects);
-            let has = |name| declared.is_some_and(|it| it.contains_key(&(ObjectKind::Port, name)));
-            for (name, spec) in inputs.network.port_texts((dpid, port), settings.as_ref(), has) {
-                want(None, dpid, ObjectKind::Port, name, spec);
-            }
+            want(
+                None,
+                dpid,
+                ObjectKind::Port,
+                port.to_string(),
+                settings.as_ref().map(ToString::to_string),
+            );
         }
         for ((dpid, kind, name), object) in &plan.objects {
             want(
