@@ -58,11 +58,11 @@ async fn the_tutorial_leads_to_a_figure() {
         fs::read_to_string(home.path().join("mine-results/figures/migration-time.svg")).unwrap();
     assert!(figure.contains("elasticon") && figure.contains("<polyline"), "{figure}");
 
-    // The two cases have taken turns, and each has the results of a whole run.
+    // The two cases have taken turns, and each has the results of a whole run. The one that is behind goes next, perhaps twice.
     let [runs, mut moves, timeline] = ["runs", "migrations", "timeline"]
         .map(|it| table(&home.path().join(format!("mine-results/{it}.csv"))));
     moves.sort_by_key(|it| number(it, "id") as u64);
-    assert!(moves.chunk_by(|one, other| one["case"] == other["case"]).count() >= 4, "{moves:?}");
+    assert!(moves.chunk_by(|one, other| one["case"] == other["case"]).count() >= 3, "{moves:?}");
     assert!(
         moves.iter().all(|it| it["protocol"] == it["case"] && number(it, "time_s") < 5.1),
         "{moves:?}"
