@@ -4,7 +4,7 @@
 set -euo pipefail
 exec >/test/log 2>&1
 
-export DEBIAN_FRONTEND=noninteractive DEBCONF_NOWARNINGS=yes
+export DEBIAN_FRONTEND=noninteractive DEBCONF_NOWARNINGS=yes USER=root
 
 main() {
     step "install the previous release"
@@ -66,7 +66,7 @@ main() {
     step "follow the manual: install anew, restart, and join another cluster"
     dpkg-deb --extract /test/baton.deb /tmp/other
     sed -e 's/:66/:76/' -e 's#/var/lib/baton#/tmp/first#' /tmp/other/etc/baton/node.toml >/tmp/first.toml
-    /tmp/other/usr/bin/baton run --config /tmp/first.toml 2>/tmp/first.log &
+    setpriv --reuid=baton --regid=baton --clear-groups /tmp/other/usr/bin/baton run --config /tmp/first.toml 2>/tmp/first.log &
     cd /test
     # shellcheck source=/dev/null
     . ./page.sh </dev/null
