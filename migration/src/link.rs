@@ -95,6 +95,11 @@ impl<T> Outbox<T> {
         self.kept.is_empty()
     }
 
+    /// Returns whether a message has waited for the whole time between two ticks.
+    pub fn is_blocked(&self) -> bool {
+        self.ticks > 1
+    }
+
     /// Returns whether it has given up, and the receiver may not know that yet.
     pub fn is_lost(&self) -> bool {
         self.is_lost

@@ -46,6 +46,8 @@ pub(crate) enum Script {
     ColdStart,
     /// Standbys that have seen no checkpoint yet notice that the owner is cut off from its switch
     NewStandbys,
+    /// They notice it too if a large message to the owner is lost again and again
+    BlockedReports,
     /// Packet-ins that wait for the probes of the ports outlast a lapse of the lease
     LapseInProbes,
     /// Packet-ins that wait for the probes of the ports outlast a slow move
@@ -153,6 +155,7 @@ impl Script {
             Self::FrozenCommit => frozen_commit(&*start(1, "").await?).await,
             Self::ColdStart => cold_start(&*start(1, "").await?).await,
             Self::NewStandbys => new_standbys(&*start(1, "").await?).await,
+            Self::BlockedReports => outages::blocked_reports(&*start(3, "").await?).await,
             Self::LapseInProbes => lapse_in_probes(&*start(1, "").await?).await,
             Self::MoveInProbes => move_in_probes(&*start(1, "").await?).await,
             Self::MoveAfterOutage => move_after_outage(&*start(1, "").await?).await,

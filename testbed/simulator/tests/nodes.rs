@@ -201,6 +201,7 @@ scripts! {
     a_killed_leader_is_replaced_without_a_pause: "killed-leader",
     a_move_commits_right_after_an_election: "frozen-commit",
     new_standbys_notice_an_owner_that_is_cut_off: "new-standbys",
+    a_link_that_loses_large_packets_does_not_hide_that_an_owner_is_cut_off: "blocked-reports",
     too_much_to_hold_back_aborts_and_the_source_goes_on: "full-gate",
     a_winner_does_not_wait_long_for_a_source_that_cannot_reach_it: "cut-off-source",
     #[ignore = "test-all: slow"]

@@ -32,6 +32,20 @@ pub(super) async fn slow_leader(lab: &Lab) -> Verdict {
     Ok(ensure(lab.whole().await?.term == after.term, "the leadership has moved again")?)
 }
 
+pub(super) async fn blocked_reports(lab: &Lab) -> Verdict {
+    let owner = others(lab, leader(&lab.whole().await?))[0];
+    let switch = lab.switches.iter().find(|it| master(it) == Ok(owner)).ok_or("it owns none")?;
+    isolate(lab, owner, Loss::LargerThan(1_000), Duration::MAX).await;
+    // The standbys tell the owner of these hosts.
+    lab.switches.iter().zip(0..).for_each(|(it, at)| it.announce(100 * at..100 * (at + 1)));
+    sleep(Duration::from_millis(100)).await;
+    let since = now();
+    cut(MachineId::OUTSIDE, owner, OPENFLOW_PORT, Duration::MAX).await;
+    switch.set_rate(100);
+    switch.answers(1).await?;
+    Ok(ensure(now() - since < Duration::from_millis(2_500), now() - since)?)
+}
+
 pub(super) async fn moves_after_reconnect(lab: &Lab) -> Verdict {
     let switch = &lab.switches[0];
     lab.machines.iter().for_each(|machine| switch.cut(machine.0.into()));

@@ -13,7 +13,7 @@ use migration::link::{Arrival, Inbox, Lost, Outbox};
 use migration::{Migration, NodeId};
 use network::HostRecord;
 use parking_lot::Mutex;
-use seat::HandOver;
+use seat::{Body, HandOver};
 use state::Ownership;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::metadata::AsciiMetadataValue;
-use tonic::transport::Endpoint;
+use tonic::transport::{Channel, Endpoint};
 use tonic::{Status, Streaming};
 
 /// The way to one node.
@@ -31,6 +31,9 @@ pub(super) struct Link {
     outbox: Mutex<Outbox<Outgoing>>,
     has_news: Notify,
     was_lost: Notify,
+    /// Takes the reports that an owner seems cut off from its switch, while the stream is blocked. If the owner's link loses large
+    /// packets, one large message blocks the stream, and these small ones still pass on a connection of their own.
+    bypass: Mutex<Option<mpsc::Sender<Envelope>>>,
 }
 
 #[derive(Clone)]
@@ -65,6 +68,14 @@ impl Peers {
     /// Sends `message` to node `to`, after all that was sent to it before.
     pub(super) fn push(&self, to: NodeId, message: Outgoing) {
         let link = self.link(to);
+        if let Outgoing::HandOver(report) = &message
+            && matches!(report.body, Body::Unconfirmed)
+            && link.outbox.lock().is_blocked()
+            && let Some(bypass) = &*link.bypass.lock()
+        {
+            // The standby repeats its report, and the owner ignores a copy.
+            drop(bypass.try_send(Envelope { payload: report.encode(), ..Envelope::default() }));
+        }
         let pushed = link.outbox.lock().push(message);
         link.has_news.notify_one();
         if let Err(lost) = pushed {
@@ -250,7 +261,8 @@ async fn stream_to(
         .keep_alive_timeout(KEEP_ALIVE)
         .keep_alive_while_idle(true);
     let security = peers.security.clone();
-    let channel = connector::connect(&endpoint, move || security.dial(Some(to))).await?;
+    let tls = move || security.dial(Some(to));
+    let channel = connector::connect(&endpoint, tls.clone()).await?;
     let (sender, receiver) = mpsc::channel(64);
     let mut acks = PeerClient::new(channel).hand_over(ReceiverStream::new(receiver)).await?;
     if std::mem::replace(process, acks.metadata().get(PROCESS).cloned()) != *process {
@@ -274,9 +286,20 @@ async fn stream_to(
     tokio::select! {
         _ = feed(peers, link, sender) => {}
         () = read_acks => {}
+        () = bypass(link, || connector::connect_lazy(&endpoint, tls)) => {}
         () = link.was_lost.notified() => {}
     }
     Ok(())
+}
+
+/// Opens the link's bypass when it is first needed, and keeps it open. It never returns.
+async fn bypass(link: &Link, connect: impl FnOnce() -> Channel) {
+    let (sender, mut reports) = mpsc::channel(64);
+    *link.bypass.lock() = Some(sender);
+    let first = reports.recv().await;
+    let reports = tokio_stream::iter(first).chain(ReceiverStream::new(reports));
+    let _stream = PeerClient::new(connect()).hand_over(reports).await;
+    std::future::pending().await
 }
 
 async fn feed(peers: &Peers, link: &Link, sender: mpsc::Sender<Envelope>) -> Result<(), Failure> {
