@@ -9,7 +9,8 @@ Pings leave every 10 ms. The victim is started again before the next kill. Ends 
 came back each time, the installed flows lost no ping, and the guest's policy still holds.
 """
 
-# scenario(long, busy): ryu ryu-stp ryu-rest os-ken os-ken-stp os-ken-rest faucet
+# Three Faucets need more than one processor, and a guest that falls behind answers more packets twice.
+# scenario(long, alone): ryu ryu-stp ryu-rest os-ken os-ken-stp os-ken-rest faucet
 
 import argparse
 import sys
