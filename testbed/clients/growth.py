@@ -311,8 +311,8 @@ APPLY = [
 DECLARED = [
     *APPLY,
     EXPORT,
-    Feature(GROWS, "snapshot save {call}.snapshot && snapshot verify {call}.snapshot", lambda site: site.rest("/v1/snapshot", {})),
-    Feature(GROWS, "snapshot save {call}.snapshot && snapshot restore {call}.snapshot --config node.toml --members 1=127.0.0.1:6654"),
+    Feature(GROWS, "snapshot save {size}.{call}.snapshot && snapshot verify {size}.{call}.snapshot", lambda site: site.rest("/v1/snapshot", {})),
+    Feature(GROWS, "snapshot save {size}.{call}.snapshot && snapshot restore {size}.{call}.snapshot --config node.toml --members 1=127.0.0.1:6654"),
     STATUS,
     Feature(GROWS, "(metrics)", metrics),
 ]
@@ -337,7 +337,7 @@ SUBJECTS: dict[str, tuple[int, Callable[[Site], None], list[Feature]]] = {
         Feature(GROWS, "balance plan --by-count"),
         Feature(GROWS, "upgrade check"),
         Feature(GROWS, "wait --for healthy"),
-        Feature(GROWS, "support-bundle {call}.tar"),
+        Feature(GROWS, "support-bundle {size}.{call}.tar"),
         Feature(SAME, "cluster show", lambda site: site.client.settings()),
         Feature(SAME, "switch label {switch} tenant=t{call}", lambda site: site.client.label(site.switch, f"t{site.call}")),
         *DECLARED,
