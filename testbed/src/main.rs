@@ -3,7 +3,7 @@
 use clap::{Parser, Subcommand};
 use serde::Serialize;
 use std::process::ExitCode;
-use testbed::bench::fleet::{growth, idle, pool};
+use testbed::bench::fleet::{growth, pool};
 use testbed::bench::rivals;
 use testbed::faults::{chaos, operators};
 use testbed::harness::{Failure, Form, Report};
@@ -42,8 +42,6 @@ enum Verb {
 enum Bench {
     /// Measures controllers side by side, each on one processor
     Controllers(Box<controllers::Options>),
-    /// Measures what a cluster costs while nothing happens, beside the last release
-    Idle(idle::Options),
     /// Watch many nodes and switches: whether they stay healthy, and what they cost
     Pool(pool::Options),
     /// Measures the disk and the memory of nodes over many migrations
@@ -65,9 +63,6 @@ async fn main() -> ExitCode {
     match verb {
         Verb::Bench(Bench::Controllers(options)) => {
             supervise(form, controllers::run(&options, form), rivals::Outcome::is_good).await
-        }
-        Verb::Bench(Bench::Idle(options)) => {
-            supervise(form, idle::run(&options, form), |_| true).await
         }
         Verb::Bench(Bench::Pool(options)) => {
             supervise(form, pool::run(&options, form), pool::Outcome::is_good).await

@@ -9,8 +9,12 @@ mod long {
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "long: judges timing"]
     async fn idle_nodes_wake_about_as_often_as_those_of_the_last_release() {
-        let options = idle::Options { switches: 0, seconds: 3, against: released::LAST.to_owned() };
-        let costs = idle::run(&options, Form::Text).await.unwrap();
-        assert!(costs.now.wake_ups_per_s < 1.25 * costs.released.wake_ups_per_s, "{costs:?}");
+        let start = |baton| Lab::start(Options { baton, ..Options::default() }, 0);
+        let old = start(Some(released::baton(released::LAST).await.unwrap())).await.unwrap();
+        let new = start(None).await.unwrap();
+        // Both are watched at once, so that a slow period of the machine affects both.
+        let cost = |lab| idle::watch(lab, &[1, 2, 3], Duration::from_secs(3));
+        let (old, new) = tokio::try_join!(cost(&old), cost(&new)).unwrap();
+        assert!(new.wake_ups_per_s < 1.25 * old.wake_ups_per_s, "{new:?} against {old:?}");
     }
 }

@@ -1,7 +1,6 @@
 //! `testbed bench growth`: whether the disk and the memory of a node level off while switches keep moving.
 
-use super::start;
-use crate::harness::{Context, Failure, Form};
+use crate::harness::{Context, Failure, Form, Lab, cluster};
 use serde::Serialize;
 use std::path::Path;
 use std::{fs, io};
@@ -30,7 +29,8 @@ const SAMPLES: u64 = 10;
 
 /// Drains the nodes in turn.
 pub async fn run(options: &Options, form: Form) -> Result<Vec<Sample>, Failure> {
-    let lab = start(None, SWITCHES).await?;
+    let extra = format!("[limits]\nsessions = {}\n", SWITCHES + Lab::CONNECTING);
+    let lab = Lab::start(cluster::Options { extra, ..Default::default() }, SWITCHES).await?;
     let (mut samples, mut migrations) = (Vec::new(), 0);
     for number in 1..=SAMPLES {
         let (mut disk_kib, mut memory_kib) = (0, 0);

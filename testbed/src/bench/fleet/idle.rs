@@ -1,34 +1,10 @@
-//! `testbed bench idle`: what three nodes cost while nothing happens, beside the last release.
+//! What nodes cost while nothing happens.
 
-use super::start;
-use crate::harness::{Context, Failure, Form, Lab, released};
+use crate::harness::{Context, Failure, Lab};
 use serde::Serialize;
 use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
-
-/// What is measured.
-#[derive(Clone, Debug, clap::Args)]
-pub struct Options {
-    /// Idle switches
-    #[arg(long, default_value_t = 0)]
-    pub switches: u64,
-    /// How long each program is watched
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
-    pub seconds: u64,
-    /// Commit of the release to compare with
-    #[arg(long, value_name = "COMMIT", default_value = released::LAST)]
-    pub against: String,
-}
-
-/// What both programs cost.
-#[derive(Clone, Copy, Debug, Serialize)]
-pub struct Outcome {
-    /// This one.
-    pub now: Cost,
-    /// The earlier release.
-    pub released: Cost,
-}
 
 /// What some nodes cost together.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -39,25 +15,8 @@ pub struct Cost {
     pub processor: f64,
 }
 
-/// Measures both programs at once, so that a slow period of the machine affects both.
-pub async fn run(options: &Options, form: Form) -> Result<Outcome, Failure> {
-    let old = start(Some(released::baton(&options.against).await?), options.switches).await?;
-    let new = start(None, options.switches).await?;
-    let cost = |lab| watch(lab, &[1, 2, 3], Duration::from_secs(options.seconds));
-    let (released, now) = tokio::try_join!(cost(&old), cost(&new))?;
-    form.say(format!(
-        "{:.0} wake-ups a second and {:.1} % of a processor: {:.2} and {:.2} of release {}",
-        now.wake_ups_per_s,
-        now.processor * 100.0,
-        now.wake_ups_per_s / released.wake_ups_per_s,
-        now.processor / released.processor,
-        options.against,
-    ));
-    Ok(Outcome { now, released })
-}
-
 /// Returns what `nodes` cost during `watched`, which begins after half as long.
-pub(super) async fn watch(lab: &Lab, nodes: &[u64], watched: Duration) -> Result<Cost, Failure> {
+pub async fn watch(lab: &Lab, nodes: &[u64], watched: Duration) -> Result<Cost, Failure> {
     // What follows from the start is over by then.
     tokio::time::sleep(watched / 2).await;
     let (before, began) = (threads(lab, nodes)?, Instant::now());
