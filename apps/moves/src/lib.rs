@@ -17,7 +17,7 @@ use baton_app::service::entries::{Entry, Move};
 use baton_app::service::{Network, Place, Plan, Service, Station, digest};
 use baton_app::{Application, Outcome};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 /// The service `moves`.
@@ -73,6 +73,8 @@ enum Phase {
 
 /// Hosts on their way, by a number that their held frames carry.
 type Movers = BTreeMap<u32, Mover>;
+/// Where each host is now, by its address and VLAN.
+type Places = BTreeMap<([u8; 6], u16), Place>;
 
 /// The bit for [`Mover::is_odd`] beside that number.
 const ODD: u32 = 1 << 31;
@@ -86,6 +88,7 @@ const LOOK_MS: u64 = 50;
 impl Service for Moves {
     fn plan(&self, network: &Network, plan: &mut Plan) -> Outcome {
         let section: BTreeMap<String, Request> = plan.section()?;
+        let places = Places::from_iter(network.hosts.iter().map(|it| ((it.mac.0, it.vlan), it.at)));
         let mut movers = Movers::new();
         for key in plan.state.keys() {
             movers.extend(id_in(key).zip(plan.get(key).ok().flatten()));
@@ -96,7 +99,7 @@ impl Service for Moves {
         let mut replaced = BTreeMap::from_iter(open.iter().map(|it| (it.to, it.replaced.clone())));
         for mover in movers.values_mut() {
             start::find_port(mover, network, plan)?;
-            mover.advance(network, section.contains_key(&mover.of.0));
+            mover.advance(network, &places, section.contains_key(&mover.of.0));
             if (mover.phase, mover.since_ms) == (Phase::Arrived, network.unix_ms) {
                 let (dpid, port) = mover.place();
                 let kept = network.switches.get(&dpid).and_then(|it| it.vlans.of(port));
@@ -107,13 +110,17 @@ impl Service for Moves {
         movers.retain(|_, it| {
             section.contains_key(&it.of.0) || network.unix_ms < it.since_ms + RELEASE_MS
         });
+        let started = BTreeSet::from_iter(movers.values().map(|it| it.of.clone()));
         for (name, request) in &section {
             let of = (name.clone(), digest(&format!("{:?}", request.hosts)) as u32);
-            if movers.values().all(|it| it.of != of) {
-                let before = (movers.clone(), plan.ports.clone());
-                if let Err(why) = start::start(of, request, &mut movers, network, plan) {
-                    (movers, plan.ports) = before;
-                    plan.fails(format!("{name}: {why}"));
+            if !started.contains(&of) {
+                let ports = plan.ports.clone();
+                match start::start(of, request, &movers, network, plan) {
+                    Ok(all) => movers = all,
+                    Err(why) => {
+                        plan.ports = ports;
+                        plan.fails(format!("{name}: {why}"));
+                    }
                 }
             }
         }
@@ -121,7 +128,7 @@ impl Service for Moves {
             mover.replaced = replaced.get(&mover.to).unwrap_or(&mover.replaced).clone();
         }
         record(&movers, &section, network, plan)?;
-        add_entries(&movers, &section, network, plan);
+        add_entries(&movers, &section, network, &places, plan);
         Ok(())
     }
 
@@ -131,9 +138,9 @@ impl Service for Moves {
 }
 
 impl Mover {
-    fn advance(&mut self, network: &Network, is_wanted: bool) {
+    fn advance(&mut self, network: &Network, places: &Places, is_wanted: bool) {
         let next = match self.phase {
-            Phase::Held if self.found_at(network) == Some(self.place()) => Phase::Arrived,
+            Phase::Held if self.found_at(places) == Some(self.place()) => Phase::Arrived,
             Phase::Held if !is_wanted || network.unix_ms >= self.deadline_ms => Phase::Returned,
             Phase::Seen => Phase::Arrived,
             _ => return,
@@ -141,8 +148,8 @@ impl Mover {
         (self.phase, self.since_ms) = (next, network.unix_ms);
     }
 
-    fn found_at(&self, network: &Network) -> Option<Place> {
-        network.hosts.iter().find(|it| (it.mac.0, it.vlan) == (self.mac, self.vlan)).map(|it| it.at)
+    fn found_at(&self, places: &Places) -> Option<Place> {
+        places.get(&(self.mac, self.vlan)).copied()
     }
 
     fn is_held(&self) -> bool {
@@ -164,12 +171,11 @@ fn id_in(key: &str) -> Option<u32> {
 
 /// Gives a port its VLANs back once all hosts that were to come to it have returned.
 fn restore_ports(movers: &Movers, network: &Network, plan: &mut Plan) -> Outcome {
-    for mover in
-        movers.values().filter(|it| (it.phase, it.since_ms) == (Phase::Returned, network.unix_ms))
-    {
-        if mover.port_name.is_none()
-            && movers.values().all(|it| it.to != mover.to || it.phase == Phase::Returned)
-        {
+    let (returned, others): (Vec<_>, _) =
+        movers.values().partition(|it| it.phase == Phase::Returned);
+    let needed = BTreeSet::from_iter(others.iter().map(|it| it.to));
+    for mover in returned.iter().filter(|it| it.since_ms == network.unix_ms) {
+        if mover.port_name.is_none() && !needed.contains(&mover.to) {
             plan.ports
                 .insert(mover.place(), mover.replaced.as_deref().map(str::parse).transpose()?);
         }
@@ -191,8 +197,10 @@ fn record(
             &key[hold::DROPPED.len()..]
         ));
     }
+    let mut phases = BTreeMap::<&String, Vec<Phase>>::new();
     for (id, mover) in movers {
         plan.set(&key_of(*id), mover)?;
+        phases.entry(&mover.of.0).or_default().push(mover.phase);
         let due_ms = match mover.phase {
             Phase::Held if mover.port_name.is_some() => Some(network.unix_ms + LOOK_MS),
             Phase::Held | Phase::Seen => Some(mover.deadline_ms),
@@ -202,19 +210,16 @@ fn record(
         };
         due_ms.into_iter().for_each(|due_ms| plan.again_in(due_ms.saturating_sub(network.unix_ms)));
     }
-    for name in section.keys().filter(|name| movers.values().any(|it| it.of.0 == **name)) {
-        let any =
-            |test: &dyn Fn(&Mover) -> bool| movers.values().any(|it| it.of.0 == *name && test(it));
-        let word = match (
-            any(&Mover::is_held),
-            any(&|it| it.phase == Phase::Arrived),
-            any(&|it| it.phase == Phase::Returned),
-        ) {
-            (true, ..) => "ready",
-            (false, _, false) => "done",
-            (false, true, true) => "partly",
-            (false, false, true) => "returned",
-        };
+    for (name, phases) in phases.into_iter().filter(|(name, _)| section.contains_key(*name)) {
+        let any = |phase| phases.contains(&phase);
+        let word =
+            match (any(Phase::Held) || any(Phase::Seen), any(Phase::Arrived), any(Phase::Returned))
+            {
+                (true, ..) => "ready",
+                (false, _, false) => "done",
+                (false, true, true) => "partly",
+                (false, false, true) => "returned",
+            };
         plan.set(&format!("move/{name}"), word)?;
         if ["partly", "returned"].contains(&word) {
             plan.lacks(format!("{name}: not all hosts arrived before the deadline"));
@@ -227,6 +232,7 @@ fn add_entries(
     movers: &Movers,
     section: &BTreeMap<String, Request>,
     network: &Network,
+    places: &Places,
     plan: &mut Plan,
 ) {
     let draining =
@@ -237,7 +243,7 @@ fn add_entries(
             plan.again_in(mover.since_ms + DRAIN_MS - network.unix_ms);
         }
         let (found, station) =
-            (mover.found_at(network), Station { vlan: mover.vlan, address: MacAddr(mover.mac) });
+            (mover.found_at(places), Station { vlan: mover.vlan, address: MacAddr(mover.mac) });
         let last = if mover.phase == Phase::Arrived { mover.to } else { mover.from };
         let holds = found.is_none()
             || !mover.is_held()

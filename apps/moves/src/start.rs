@@ -11,24 +11,24 @@ const MAX_DEADLINE_S: u32 = 3_600;
 /// Addresses of one host whose routed packets are held.
 const MAX_ADDRESSES: usize = 64;
 
-/// Adds the hosts of a move, in place of those that its name had.
+/// Returns the `former` hosts with those of a move, in place of those that its name had.
 pub(crate) fn start(
     of: (String, u32),
     request: &Request,
-    movers: &mut Movers,
+    former: &Movers,
     network: &Network,
     plan: &mut Plan,
-) -> Outcome {
+) -> Outcome<Movers> {
     let deadline_s = request.deadline_s.unwrap_or(DEFAULT_DEADLINE_S);
     if !(1..=MAX_DEADLINE_S).contains(&deadline_s) || request.hosts.is_empty() {
         return Err(format!("it needs a host, and a deadline_s from 1 to {MAX_DEADLINE_S}").into());
     }
-    if movers.values().any(|it| it.of.0 == of.0 && it.is_held()) {
+    if former.values().any(|it| it.of.0 == of.0 && it.is_held()) {
         return Err(
             "its hosts are still on their way; wait for them, or take the move back first".into()
         );
     }
-    let former = movers.clone();
+    let mut movers = former.clone();
     movers.retain(|_, it| it.of.0 != of.0);
     for (name, place) in &request.hosts {
         let (dpid, port) = network.future_place(place)?;
@@ -64,10 +64,10 @@ pub(crate) fn start(
                 deadline_ms: network.unix_ms + u64::from(deadline_s) * 1_000,
                 is_odd: false,
             };
-            add(mover, movers, &former);
+            add(mover, &mut movers, former);
         }
     }
-    Ok(())
+    Ok(movers)
 }
 
 /// Gives a host the number of its last move, so that frames which are not released yet wait again.
