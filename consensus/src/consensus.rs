@@ -129,6 +129,7 @@ impl Consensus {
             address: config.address,
             leader_seen_at: Mutex::default(),
             beat: Notify::new(),
+            renew: Notify::new(),
             leader_ended: Notify::new(),
             started: clock::Instant::now(),
             waits_for: Mutex::default(),

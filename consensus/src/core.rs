@@ -74,6 +74,8 @@ pub(crate) struct Core {
     pub(crate) leader_seen_at: Mutex<Option<Instant>>,
     /// Notified when this node receives a leader's message or sends heartbeats.
     pub(crate) beat: Notify,
+    /// Notified when this node should renew its lease at once.
+    pub(crate) renew: Notify,
     /// Notified when the leader's process has ended, and this node should stand for election at once.
     pub(crate) leader_ended: Notify,
     /// When this process began.

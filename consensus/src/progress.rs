@@ -102,12 +102,15 @@ impl Core {
         let _turn = self.proving.lock().await;
         let limit = MIN_STALL + 3 * self.worst_delays().commit();
         let (actor, op) = (format!("node {}", self.node), Op::Note(Vec::new()));
-        let mut behind = None;
+        let (mut behind, mut pause) = (None, Duration::from_millis(1));
         let trial = async {
             self.ask(Ask::Propose(Command { actor, at_ms, origin: None, op })).await?;
             let index = self.commit_index().await?;
             while behind.as_ref().is_none_or(|nodes: &Vec<_>| !nodes.is_empty()) {
-                self.rest(ROUND_INTERVAL / 4).await;
+                // A follower learns what the others have stored from the answer to its renewal.
+                self.renew.notify_one();
+                tokio::time::sleep(pause).await;
+                pause = (2 * pause).min(ROUND_INTERVAL / 4);
                 let (delays, voters) = (self.delays(), self.configs().pop().unwrap_or_default());
                 let is_told = delays.values().any(|it| it.stored.is_some());
                 let lacks =

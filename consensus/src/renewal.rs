@@ -70,6 +70,7 @@ impl Renewer {
         let Some(stream) = &mut self.stream else { return self.core.rest(pause).await };
         tokio::select! {
             () = self.core.rest(pause) => {}
+            () = self.core.renew.notified() => {}
             () = stream.closed() => self.stream = None,
         }
     }
