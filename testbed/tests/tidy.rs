@@ -87,7 +87,7 @@ const DEPENDENCIES: &[(&str, &str)] = &[
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow network ovsdb migration balance consensus vswitch baton-lab baton-app baton-addresses baton-chains
         baton-moves baton-multicast baton-schedules baton-pki baton-proto baton-node baton-server platform state baton-config
-        baton-metrics baton-log baton-registry axum bytes clap clap_complete clap_mangen comfy-table prost getrandom hex rustix
+        baton-metrics baton-log baton-registry axum bytes clap clap_complete clap_mangen tabwriter prost getrandom hex rustix
         rustls serde serde_json baton-yaml tar thiserror tokio-stream tokio toml tonic tracing"),
     ("testbed/worlds", "openflow network migration baton-app guest vswitch state seat session-core bytes clap serde stateright"),
     ("testbed", "openflow migration consensus baton-lab baton-proto platform worlds vswitch state bytes clap futures-util

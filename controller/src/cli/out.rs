@@ -7,13 +7,13 @@ use baton_lab::spreadsheet;
 use baton_node::visible::{Place, visible};
 pub(super) use baton_pki::utc::moment;
 use clap::ValueEnum;
-use comfy_table::{ContentArrangement, Table, presets};
 use serde::Serialize;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 use std::sync::{Mutex, PoisonError};
+use tabwriter::TabWriter;
 
 /// Output format of results.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq, ValueEnum)]
@@ -174,22 +174,14 @@ pub(super) fn columns<T>(format: Format, items: &[T], columns: &[Column<T>]) -> 
 }
 
 fn draw(header: &[&str], rows: &mut dyn Iterator<Item = Vec<String>>) -> String {
-    let mut table = Table::new();
-    table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Disabled);
-    // The library would pad each cell of the last column to the longest, which may be a whole file. So it gets a mark in their place.
-    let mut ends = Vec::new();
+    let mut table = TabWriter::new(Vec::new());
     for row in std::iter::once(header.iter().map(ToString::to_string).collect()).chain(rows) {
-        let mut cells =
-            Vec::from_iter(row.iter().map(|text| visible(text, Place::Line).into_owned()));
-        ends.push(cells.pop().unwrap_or_default());
-        cells.push("|".to_owned());
-        table.add_row(cells);
+        // This escapes the tabs and line ends in a cell.
+        let cells = Vec::from_iter(row.iter().map(|text| visible(text, Place::Line)));
+        writeln!(table, "{}", cells.join("\t")).expect("it writes to memory");
     }
-    let whole = |(line, end): (String, String)| {
-        let start = line.rsplit_once('|').map_or("", |(start, _)| start);
-        format!("{start}{end}").trim().to_owned() + "\n"
-    };
-    table.lines().zip(ends).map(whole).collect()
+    let text = table.into_inner().expect("it writes to memory");
+    String::from_utf8_lossy(&text).lines().flat_map(|line| [line.trim_end(), "\n"]).collect()
 }
 
 /// Returns the prefix of a result that was only checked.
