@@ -1233,6 +1233,9 @@ pub struct ListDeclaredRequest {
     /// Catch up first: the reply then includes every change acknowledged before the request. Needs a majority.
     #[prost(bool, tag = "4")]
     pub linearizable: bool,
+    /// Only the objects with this name.
+    #[prost(string, optional, tag = "5")]
+    pub name: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// Everything that is declared for a switch.
 #[derive(serde::Serialize)]

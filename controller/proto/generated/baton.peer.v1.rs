@@ -82,6 +82,9 @@ pub struct DeclaredRequest {
     /// With this, the owner answers once the switch has confirmed or refused this revision, and may leave out installed objects.
     #[prost(uint64, optional, tag = "2")]
     pub awaits: ::core::option::Option<u64>,
+    /// With this, the owner may leave out all objects but the flow of this name.
+    #[prost(string, optional, tag = "3")]
+    pub flow: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct DeclaredStates {

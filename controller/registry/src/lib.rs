@@ -43,6 +43,7 @@ use unplugged::Unplugged;
 pub use usage::Smoother;
 pub use usage::Usage;
 
+use baton_proto::peer::DeclaredRequest;
 use network::declared::{PortNames, Status};
 use openflow::{Dpid, Port, PortStatus, Version};
 use parking_lot::Mutex;
@@ -106,8 +107,8 @@ pub enum Command {
     Probe,
     /// The switch may have dropped this session: see whether it answers.
     Echo,
-    /// Report the status of the switch's declared objects. With a revision, wait for the switch to have it, and leave out what is installed.
-    Declared(Option<u64>, oneshot::Sender<(u64, Vec<Status>)>),
+    /// Report the status of the switch's declared objects.
+    Declared(DeclaredRequest, oneshot::Sender<(u64, Vec<Status>)>),
     /// Send a multipart request to the switch.
     Query(Box<Query>),
     /// Delete flows.

@@ -4,7 +4,7 @@ use super::guest::sum;
 use super::{Command, Registry, SharedState};
 use baton_metrics::clock::millis;
 use baton_proto::admin::{Guest, Load, Session};
-use baton_proto::peer::{DeclaredState, DeclaredStates, Loads};
+use baton_proto::peer::{DeclaredRequest, DeclaredState, DeclaredStates, Loads};
 use migration::NodeId;
 use migration::gate::Mode;
 use network::declared::{self, State};
@@ -40,15 +40,15 @@ pub async fn checked_session(
     Ok(session)
 }
 
-/// Returns the status of a switch's declared objects, according to this node's session. [`Command::Declared`] explains `awaits`.
+/// Returns the status of a switch's declared objects, according to this node's session.
 pub async fn own_states(
     registry: &Registry,
     dpid: Dpid,
-    awaits: Option<u64>,
+    asked: DeclaredRequest,
 ) -> Result<DeclaredStates, Status> {
     let (reply_to, receiver) = oneshot::channel();
     let busy = || Status::unavailable("the session with the switch does not answer");
-    registry.post(dpid, Command::Declared(awaits, reply_to)).map_err(|_| busy())?;
+    registry.post(dpid, Command::Declared(asked, reply_to)).map_err(|_| busy())?;
     let (revision, states) =
         timeout(REPLY_TIMEOUT, receiver).await.ok().and_then(Result::ok).ok_or_else(busy)?;
     let state = |status: declared::Status| {

@@ -245,9 +245,12 @@ impl Switch {
         self.dispatcher.seat.delete_flows(&mut Driver { io, state: &mut self.state }, flows)
     }
 
-    /// Returns the revision of the declarations, and the status of each object.
-    pub(crate) fn declared_states(&self) -> (u64, Vec<Status>) {
+    /// Returns the revision of the declarations, and the status of each object, or at least that of one `flow`.
+    pub(crate) fn declared_states(&self, flow: Option<&str>) -> (u64, Vec<Status>) {
         let seat = &self.dispatcher.seat;
+        if let Some(name) = flow {
+            return (seat.declared().target().revision, seat.declared().flow_states(name));
+        }
         let (mut states, target) = (seat.declared_states(), seat.declared().target());
         let is_installed = seat.app().has_installed(&target.setup);
         session_core::add_rule_state(&mut states, &target.setup, is_installed);

@@ -62,11 +62,16 @@ pub(super) async fn execute(
             })
         }
         ObjectVerb::Show { dpid, name, view } => {
-            let switch = Some(dpid.dpid.to_string());
-            let parts = list(api, Some(kind), switch, view, true).await?;
-            let objects: Vec<_> = parts.into_iter().flat_map(|it| it.objects).collect();
-            let find = |name: &str| objects.iter().find(|object| object.name == name).cloned();
-            let object = find(&name).or_else(|| find(&Written::name_of_flow(&name)?));
+            let mut find = async |name: &str| {
+                let asked = request(Some(kind), Some(dpid.dpid.to_string()), view, true);
+                let asked = ListDeclaredRequest { name: Some(name.to_owned()), ..asked };
+                let mut all = read(api, asked, view).await?.into_iter().flat_map(|it| it.objects);
+                Ok::<_, Failure>(all.find(|object| object.name == name))
+            };
+            let object = match (find(&name).await?, Written::name_of_flow(&name)) {
+                (None, Some(usual)) => find(&usual).await?,
+                (object, _) => object,
+            };
             let object = object.ok_or_else(|| {
                 let what = format!("no {kind} {name:?} is declared for switch {dpid}");
                 Failure::new(Exit::NotFound, what, "it was never declared, or was deleted")
@@ -187,8 +192,24 @@ pub(super) async fn list(
     view: View,
     states: bool,
 ) -> Result<Vec<ListDeclaredReply>, Failure> {
+    read(api, request(kind, dpid, view, states), view).await
+}
+
+fn request(
+    kind: Option<ObjectKind>,
+    dpid: Option<String>,
+    view: View,
+    states: bool,
+) -> ListDeclaredRequest {
     let (kind, linearizable) = (kind.map(|kind| kind.to_string()), view.is_linearizable());
-    let asked = ListDeclaredRequest { dpid, kind, states, linearizable };
+    ListDeclaredRequest { dpid, kind, states, linearizable, name: None }
+}
+
+async fn read(
+    api: &mut Api,
+    asked: ListDeclaredRequest,
+    view: View,
+) -> Result<Vec<ListDeclaredReply>, Failure> {
     let failed = |status| read_failure("the declarations could not be read", view, &status);
     let mut parts =
         api.client.list_declared(api.table_request(asked)).await.map_err(failed)?.into_inner();

@@ -238,6 +238,11 @@ impl<T: Target> Reconciler<T> {
         states
     }
 
+    /// Returns a part of [`Self::states`] that includes the flow with this name. Its cost does not depend on the installed objects.
+    pub fn flow_states(&self, name: &str) -> Vec<Status> {
+        self.declared.tracker.flow_states(name)
+    }
+
     /// Returns the part of [`Self::states`] that is not simply installed. Its cost does not depend on the others.
     pub fn open_states(&self) -> Vec<Status> {
         self.declared.tracker.open_states()

@@ -42,24 +42,40 @@ impl<'a> Owners<'a> {
 
     /// Returns the state of each declared object, for each of these switches in turn. A switch whose owner does not answer has none.
     pub fn states(&self, switches: Vec<Dpid>) -> BoxStream<'_, Option<DeclaredStates>> {
+        self.states_of(switches, None)
+    }
+
+    /// Does the same, but may leave out all objects except a `flow` of that name.
+    pub fn states_of(
+        &self,
+        switches: Vec<Dpid>,
+        flow: Option<String>,
+    ) -> BoxStream<'_, Option<DeclaredStates>> {
         // No question is open while the caller takes its time over an answer.
-        let ask_all = |some: Vec<Dpid>| join_all(some.into_iter().map(|dpid| self.ask(dpid, None)));
+        let ask_all = move |some: Vec<Dpid>| {
+            join_all(some.into_iter().map(|dpid| self.ask(dpid, None, flow.clone())))
+        };
         stream::iter(switches).chunks(AT_ONCE).then(ask_all).flat_map(stream::iter).boxed()
     }
 
     /// Waits until a switch has confirmed or refused a revision, and returns at least the objects that are not installed.
     pub async fn await_revision(&self, dpid: Dpid, revision: u64) -> Option<DeclaredStates> {
-        self.ask(dpid, Some(revision)).await
+        self.ask(dpid, Some(revision), None).await
     }
 
-    async fn ask(&self, dpid: Dpid, awaits: Option<u64>) -> Option<DeclaredStates> {
+    async fn ask(
+        &self,
+        dpid: Dpid,
+        awaits: Option<u64>,
+        flow: Option<String>,
+    ) -> Option<DeclaredStates> {
+        let asked = DeclaredRequest { dpid: dpid.to_string(), awaits, flow };
         let owner = self.consensus.read(|state| peer_of(state, state.owner_of(dpid)?))?;
         if owner.0 == self.me {
-            return own_states(self.registry, dpid, awaits).await.ok();
+            return own_states(self.registry, dpid, asked).await.ok();
         }
         let connecting = || async { connect(self.security, &owner, TIMEOUT).await.ok() };
         let mut peer = self.peers.get(&owner.0)?.get_or_init(connecting).await.clone()?;
-        let reply = peer.show_declared(DeclaredRequest { dpid: dpid.to_string(), awaits }).await;
-        Some(reply.ok()?.into_inner())
+        Some(peer.show_declared(asked).await.ok()?.into_inner())
     }
 }

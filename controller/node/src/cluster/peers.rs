@@ -420,8 +420,8 @@ impl Peer for Inbound {
         &self,
         request: Request<DeclaredRequest>,
     ) -> Result<Response<DeclaredStates>, Status> {
-        let (dpid, awaits) = (dpid_of(&request.get_ref().dpid)?, request.get_ref().awaits);
-        self.offload(|registry| async move { own_states(&registry, dpid, awaits).await }).await
+        let (dpid, asked) = (dpid_of(&request.get_ref().dpid)?, request.into_inner());
+        self.offload(|registry| async move { own_states(&registry, dpid, asked).await }).await
     }
 
     async fn ask_switch(

@@ -106,10 +106,13 @@ impl Operations {
         tokio::spawn(async move {
             let owners = ask_owners(&node);
             let asked = wanted.iter().map(|(dpid, _)| *dpid).filter(|_| request.states);
-            let mut answers = owners.states(asked.collect());
+            let flow = request.name.clone().filter(|_| kind == Some(ObjectKind::Flow));
+            let mut answers = owners.states_of(asked.collect(), flow);
             for (dpid, declared) in wanted {
                 let states = by_object(answers.next().await.flatten());
-                let mut rest = objects(&declared, kind, &states).into_iter().peekable();
+                let mut rest = objects(&declared, kind, request.name.as_deref(), &states)
+                    .into_iter()
+                    .peekable();
                 // A switch without objects still gets a reply, for its revision.
                 let mut is_first = true;
                 while std::mem::take(&mut is_first) || rest.peek().is_some() {
@@ -163,10 +166,10 @@ pub(super) fn by_object(answer: Option<DeclaredStates>) -> States {
 fn objects(
     declared: &Declarations,
     wanted: Option<ObjectKind>,
+    name: Option<&str>,
     states: &States,
 ) -> Vec<proto::Declared> {
-    let all = declared.objects.iter();
-    let wanted = all.filter(|((kind, _), _)| wanted.is_none_or(|wanted| wanted == *kind));
+    let is_wanted = |(kind, _): &(ObjectKind, String)| wanted.is_none_or(|wanted| wanted == *kind);
     let object = |(key, object): (&(ObjectKind, String), &Arc<_>)| {
         let mut reply = declared_of(key, object);
         if let Some((state, error)) = states.get(&(reply.kind.clone(), reply.name.clone())) {
@@ -174,5 +177,10 @@ fn objects(
         }
         reply
     };
-    wanted.map(object).collect()
+    let Some(name) = name else {
+        return declared.objects.iter().filter(|(key, _)| is_wanted(key)).map(object).collect();
+    };
+    let keys = ObjectKind::ALL.map(|kind| (kind, name.to_owned()));
+    let found = keys.iter().filter_map(|key| Some((key, declared.objects.get(key)?)));
+    found.filter(|(key, _)| is_wanted(key)).map(object).collect()
 }

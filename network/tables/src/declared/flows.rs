@@ -36,8 +36,12 @@ impl Flows {
 
     /// Returns the flow that has a name.
     pub fn named(&self, name: &str) -> Option<&Flow> {
-        let cookies = self.neighbours(cookie::of_name(name)).into_iter();
-        cookies.map(|cookie| &self.by_cookie[&cookie]).find(|flow| &*flow.name == name)
+        self.with_cookie(self.cookie_of(name)?)
+    }
+
+    pub(super) fn cookie_of(&self, name: &str) -> Option<u64> {
+        let mut cookies = self.neighbours(cookie::of_name(name)).into_iter();
+        cookies.find(|cookie| &*self.by_cookie[cookie].name == name)
     }
 
     pub(super) fn with_cookie(&self, cookie: u64) -> Option<&Flow> {

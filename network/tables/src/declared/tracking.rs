@@ -183,6 +183,12 @@ impl Tracking {
         self.sorted(self.objects.states(self.objects.entries.range(..), self.no_stats))
     }
 
+    pub(crate) fn flow_states(&self, name: &str) -> Vec<Status> {
+        let key = self.declarations.flows.cookie_of(name).map(Key::Flow);
+        let entries = key.into_iter().flat_map(|key| self.objects.entries.range(key..=key));
+        self.sorted(self.objects.states(entries, self.no_stats))
+    }
+
     pub(crate) fn open_states(&self) -> Vec<Status> {
         self.sorted(self.objects.states(self.objects.entries.open(), self.no_stats))
     }

@@ -1,6 +1,7 @@
 //! Under random events the switch ends with the declared and the foreign flows, and never lacks a flow that stays declared.
 
 use super::*;
+use crate::Kind;
 use openflow::{Instructions, Match};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -128,6 +129,8 @@ impl World {
     fn follow_states(&mut self) {
         let mut has_changed = false;
         for status in self.lab.reconciler.states() {
+            let alone = self.lab.reconciler.flow_states(&status.name);
+            assert!(status.kind != Kind::Flow || alone.contains(&status), "{status:?}: {alone:?}");
             let number = status.name.strip_prefix('g').and_then(|number| number.parse::<u8>().ok());
             let Some(number) = number else { continue };
             let Some(group) = self.groups.get_mut(&number) else { continue };
