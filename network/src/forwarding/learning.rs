@@ -73,10 +73,10 @@ impl Forwarding {
         self.has_hosts(port) && (header.dst == GATEWAY_MAC || place == Some((cx.dpid, port)))
     }
 
-    /// Returns whether a replayed frame shows its sender at another place than the cluster knows: the host may have moved since.
+    /// Returns whether a doubtful frame, such as a replayed one, shows its sender at another place than the cluster knows.
     #[inline(always)]
     pub(super) fn is_outdated(&self, cx: &Context<'_>, header: &Header, port: PortNo) -> bool {
-        self.is_replay
+        self.is_doubtful
             && self.is_edge(port)
             && cx.place_of(header.from()).is_some_and(|place| place != (cx.dpid, port))
     }

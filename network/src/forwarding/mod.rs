@@ -89,7 +89,7 @@ use crate::hosts::state::State;
 use crate::hosts::table::Hosts;
 use crate::packet::ethernet::{EXPERIMENTAL, Header, LLDP};
 use crate::packet::frames::USUAL_MTU;
-use crate::packet::ip::Datagram;
+use crate::packet::ip::{Datagram, is_later_fragment};
 use crate::packet::resolution::ArpMessage;
 use crate::pipeline::Stage;
 use crate::policy::rules::digest;
@@ -140,8 +140,8 @@ pub struct Forwarding {
     /// The time of the call at hand, on the node's clock and on the switch's.
     now: Duration,
     time: Time,
-    /// Whether the packet-in at hand is replayed.
-    is_replay: bool,
+    /// Whether the packet-in at hand may show its sender at a wrong place.
+    is_doubtful: bool,
     view: View,
     vlans: Vlans,
     /// Shortest paths to other switches, if unicast uses them.
@@ -173,7 +173,7 @@ impl Forwarding {
             term: None,
             now: Duration::ZERO,
             time: Time::default(),
-            is_replay: false,
+            is_doubtful: false,
             view: View::default(),
             vlans: Vlans::default(),
             paths: Paths::default(),
@@ -219,7 +219,9 @@ impl App for Forwarding {
     fn answer(&mut self, cx: &Context<'_>, packet: &PacketIn, by: Choice<'_>, out: &mut dyn Out) {
         self.refresh(cx, out);
         self.stats.packet_ins += 1;
-        self.is_replay = by.is_replay;
+        // Open vSwitch in user space keeps a later fragment that it cannot reassemble, and then lets it in at any port.
+        self.is_doubtful =
+            by.is_replay || self.pipeline.tracks() && is_later_fragment(&packet.data);
         if let Err(reason) = self.handle_frame(cx, packet, by.egress, out) {
             self.stats.drop(reason);
         }

@@ -103,6 +103,11 @@ impl Pipeline {
     }
 
     #[inline]
+    pub(super) fn tracks(&self) -> bool {
+        self.needs.places
+    }
+
+    #[inline]
     pub(super) fn follows(&self, setup: &Setup) -> bool {
         self.setup == Some(setup.revision)
     }

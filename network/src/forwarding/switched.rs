@@ -11,7 +11,6 @@ use super::tags::with_own_tag;
 use crate::hosts::table::Learnt;
 use crate::packet::ethernet::Header;
 use crate::packet::frames::as_it_came;
-use crate::packet::ip::{Datagram, Fragment};
 use crate::packet::resolution::ArpMessage;
 use crate::pipeline::tallies::LOGS_PER_SECOND;
 use crate::pipeline::{Stage, Tallies};
@@ -56,9 +55,7 @@ impl Forwarding {
         {
             return Err(DropReason::Returned);
         }
-        // Open vSwitch in user space keeps fragments whose first one was denied or lost, and later lets them in at any port.
-        let is_later = |it: Datagram<'_>| it.fragment == Fragment::Later;
-        if header.src != GATEWAY_MAC && !Datagram::of(header, &packet.data).is_some_and(is_later) {
+        if header.src != GATEWAY_MAC {
             let learnt = self.learn(cx, header, in_port, arp, out);
             if is_switched && matches!(learnt, Learnt::New | Learnt::Moved(_)) {
                 self.known.waits.note_new(cx, header.from(), self.time);

@@ -81,6 +81,12 @@ impl<'a> Datagram<'a> {
     }
 }
 
+#[cold]
+pub(crate) fn is_later_fragment(frame: &[u8]) -> bool {
+    let packet = Header::of(frame).and_then(|header| Datagram::of(&header, frame));
+    packet.is_some_and(|it| it.fragment == Fragment::Later)
+}
+
 impl Fragment {
     fn of(offset: u16, has_more: bool) -> Self {
         match (offset, has_more) {

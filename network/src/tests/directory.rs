@@ -245,15 +245,18 @@ fn a_replayed_frame_is_forwarded_and_does_not_move_its_sender_back() {
 }
 
 #[test]
-fn only_the_first_fragment_moves_its_sender() {
-    let mut bench = bench();
+fn only_the_first_fragment_moves_its_sender_at_a_switch_that_tracks_connections() {
+    let (mut bench, mut stateful) = (bench(), Assigned::default());
+    stateful.list = rules::tests::list(&["stateful tcp=22"]).into();
+    stateful.switches.insert(Dpid(SELF), 1);
+    std::sync::Arc::make_mut(&mut bench.setup.policy).lists.push(stateful);
+    bench.setup.revision += 1;
     bench.ask(1, 1, ip(9));
     let is_seen = |command: &Command| matches!(command, Command::Tell(AppEvent::HostSeen(_)));
     let moves = [1, 0].map(|offset| {
         let header = [[0x45, 0, 0, 20], [0, 1, 0x20, offset], [64, 17, 0, 0], ip(1), ip(2)];
         let fragment = packet_in(2, frame(host(2), host(1), 0x0800, header.as_flattened()));
-        let copy = PacketIn { cookie: pipeline::Stage::Copy.cookie(0), ..fragment };
-        bench.receive(&copy).iter().any(is_seen)
+        bench.receive(&fragment).iter().any(is_seen)
     });
     assert_eq!(moves, [false, true]);
 }

@@ -1,6 +1,7 @@
 //! What idle nodes cost. `figures.sh times` runs the experiments with many switches.
 
 use super::common::*;
+use std::time::Duration;
 use testbed::bench::fleet::idle;
 
 mod long {
