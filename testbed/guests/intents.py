@@ -44,6 +44,7 @@ def reloads(options):
             wait_until("the whole ACL", lambda: str(lasting(net)).count("tp_dst=") == 3 * options.rules)
             wait_until("the other tables", lambda: lasting(net) == lasting(net))
             alone[port] = lasting(net)
+    assert len(str(alone[4000])) == len(str(alone[4001])), "Faucet alone had not finished its tables"
     with network("faucet", "one", timeout_ms=None) as net:
         cases = [*((order, False) for order in itertools.permutations(range(3))), ((1, 2, 0), True), ((0, 1, 2), True)]
         for (order, kills), port in zip(cases, itertools.cycle(alone)):
