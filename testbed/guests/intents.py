@@ -41,9 +41,11 @@ def reloads(options):
     for port in 4001, 4000:
         file.write_text(faucet_file(port, options.rules))
         with network("faucet") as net:
-            wait_until("the whole ACL", lambda: str(lasting(net)).count("tp_dst=") == 3 * options.rules)
-            wait_until("the other tables", lambda: lasting(net) == lasting(net))
-            alone[port] = lasting(net)
+            def is_whole(port=port):
+                one, *others = alone[port] = lasting(net)
+                return str(one).count("tp_dst=") == options.rules and others == [one, one]
+
+            wait_until("the whole ACL, and equal tables at all switches", is_whole)
     assert len(str(alone[4000])) == len(str(alone[4001])), "Faucet alone had not finished its tables"
     with network("faucet", "one", timeout_ms=None) as net:
         cases = [*((order, False) for order in itertools.permutations(range(3))), ((1, 2, 0), True), ((0, 1, 2), True)]
