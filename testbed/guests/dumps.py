@@ -5,14 +5,11 @@ until the request of every guest waits in its socket, and the migration has open
 """
 
 import json
-import os
-import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from pathlib import Path
 
 import lab
+from harness import stopped, switch_process
 from lab import wait_until
 
 COOKIE = 7
@@ -39,7 +36,7 @@ class Dumps:
         """Asks through the guests of the source, the target and the third node."""
         guests = self.cluster.guests
         target = self.cluster.owners()[self.dpid] % len(guests) + 1
-        with ThreadPoolExecutor(len(guests)) as pool, stopped_switches():
+        with ThreadPoolExecutor(len(guests)) as pool, stopped(switch_process()):
             answers = pool.map(self.is_whole, guests.values())
             wait_until("the requests to reach the switch", lambda: all(map(self.has_asked, guests)))
             code, _, talk = self.cluster.call("migrate", self.dpid, "--to", str(target), "--no-wait")
@@ -61,14 +58,3 @@ class Dumps:
     def is_whole(self, guest):
         (flows,) = json.loads(lab.http(guest.api_port, f"/stats/flow/{int(self.dpid, 16)}")).values()
         return sorted(flow["priority"] for flow in flows if flow["cookie"] == COOKIE) == list(range(FLOWS))
-
-
-@contextmanager
-def stopped_switches():
-    """Stops the Open vSwitch of this sandbox."""
-    pid = int(Path("/run/openvswitch/ovs-vswitchd.pid").read_text())
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)

@@ -4,6 +4,7 @@ import json
 import math
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -333,8 +334,17 @@ def set_link(link, state):
     sh(*(f"ip link set {intf} {state}" for intf in (link.intf1, link.intf2)))
 
 
-def switch_process():
-    return int(Path("/run/openvswitch/ovs-vswitchd.pid").read_text())
+def switch_process(folder="/run/openvswitch"):
+    return int(Path(folder, "ovs-vswitchd.pid").read_text())
+
+
+@contextmanager
+def stopped(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
 
 
 def switch_seconds() -> float:

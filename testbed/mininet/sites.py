@@ -18,10 +18,8 @@ Ends with one JSON object; exits 0 only if all is well.
 import http.client
 import itertools
 import json
-import os
 import random
 import re
-import signal
 import subprocess
 import threading
 import time
@@ -43,6 +41,7 @@ from harness import (
     save,
     say,
     sh,
+    stopped,
     switch_process,
     vsctl,
 )
@@ -272,8 +271,7 @@ class Trial:
     def hinder(self, kind, end, stack):
         name = port_name(end)
         if kind == "paused switches":
-            os.kill(switch_process(), signal.SIGSTOP)
-            stack.callback(os.kill, switch_process(), signal.SIGCONT)
+            stack.enter_context(stopped(switch_process()))
         elif kind == "lossy links":
             chain = f'add chain netdev lossy out {{ type filter hook egress device "{name}" priority 0; }}'
             sh(f"nft 'add table netdev lossy; {chain}; add rule netdev lossy out numgen random mod 100 < 40 drop'")

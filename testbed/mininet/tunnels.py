@@ -14,7 +14,6 @@ import itertools
 import json
 import os
 import re
-import signal
 import subprocess
 import time
 from collections import defaultdict
@@ -23,7 +22,7 @@ from datetime import datetime
 
 import sandbox
 from baton import wait_until
-from harness import running, say, sh
+from harness import running, say, sh, stopped, switch_process
 from machines import NODES, PORTS, Machines, address
 from mininet.node import Host
 from together.campus import compute_checksums, run
@@ -69,13 +68,6 @@ class Machine(Host):
         run(host, "ip link set eth0 up", f"ip addr add 10.0.0.{number}/24 dev eth0")
         self.ovs("ovs-vsctl add-port s host -- set interface host ofport_request=9")
         return host
-
-    @contextmanager
-    def frozen(self):
-        pid = int((self.folder / "ovs-vswitchd.pid").read_text())
-        os.kill(pid, signal.SIGSTOP)
-        yield
-        os.kill(pid, signal.SIGCONT)
 
     def bfd_verdicts(self):
         log = (self.folder / "ovs-vswitchd.log").read_text()
@@ -192,7 +184,7 @@ def main() -> None:
         for _ in range(options.rounds):
             ring.survive("silent link", silent((1, 3), (3, 1)))
             ring.survive("one way", silent((4, 1)))
-            ring.survive("dead switch", ring.machines[1].frozen(), links=2)
+            ring.survive("dead switch", stopped(switch_process(ring.machines[1].folder)), links=2)
         moves = ring.stay_calm(options.calm_s)
         if not options.short:
             ring.lose_controllers()

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from baton import checksum_in_software, wait_until
 from demos.site import Site, inside, spawn
-from harness import Wiring, vsctl
+from harness import Wiring
 
 LIMIT_S = 10
 
@@ -69,11 +69,6 @@ class Campus(Site):
             far = listener.accept()[0]
         far.settimeout(LIMIT_S)
         return near, far
-
-    def replug(self, name, switch, port):
-        cable = self[name].defaultIntf().link.intf2.name
-        vsctl("del-port", cable)
-        vsctl("add-port", switch, cable, "--", "set", "interface", cable, f"ofport_request={port}")
 
 
 def run(host, *commands):

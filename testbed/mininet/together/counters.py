@@ -3,6 +3,7 @@
 import time
 
 from baton import wait_until
+from demos.moves import replug
 from harness import metric, ofctl, sh
 
 from together.campus import Campus, carries, receive
@@ -36,7 +37,7 @@ def tallies(_):
             # Its new switch does not know the connection.
             net.file["switches"]["s3"]["ports"].append("port=7,tag=20")
             net.file["switches"]["s2"]["ports"].clear()
-            net.replug("h2", "s3", 7)
+            replug({net["h2"]: ("s3", 7)})
             net.declare()
             wait_until("a reply from the new switch", lambda: far.sendto(b"x", peer) and receive(near, 0.2))
             before = counted(net)

@@ -4,6 +4,7 @@ import json
 import time
 
 from baton import wait_until
+from demos.moves import replug
 from demos.site import listen, raw
 from harness import ofctl, set_link, vsctl
 
@@ -27,8 +28,7 @@ def edits(is_short):
         for number in range(1, count + 1):
             edit(number)
             assert all(carries(*it) for it in connections), f"edit {number}"
-        net.replug("h2", "s2", 8)
-        net.replug("h3", "s2", 9)
+        replug({net["h2"]: ("s2", 8), net["h3"]: ("s2", 9)})
         assert all(carries(*it) for it in connections), "the servers have moved"
         with net.socket("h1", "") as client, net.socket("h2", "") as server:
             client.bind(("", 5000))
