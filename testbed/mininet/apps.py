@@ -34,6 +34,7 @@ from demos.site import listen, raw
 from harness import (
     PYTHON,
     ROOT,
+    Datagrams,
     Net,
     await_frames,
     kill,
@@ -110,6 +111,7 @@ app = App()
 def ask(switch):
     assert not switch.state.get("fails")
     switch.flow("priority=100,icmp,actions=controller")
+    switch.flow("priority=100,udp,actions=output:2")
 
 @app.on_packet
 def look(switch, packet):
@@ -337,12 +339,14 @@ def defaults(_):
         assert cluster.ask("app", "state", "filter", "s1")["version"] == 1
         assert call(net, "PUT", "firewall/blocked/10.0.0.3") == "10.0.0.3"
         wait_until("the block", lambda: lost(h3, "10.0.0.2", 1))
-        blocked = h3.popen("ping -n -i 0.002 10.0.0.2", text=True)
+        h3.setARP("10.0.0.2", net["h2"].MAC())
+        blocked, datagrams = h3.popen("ping -n -i 0.002 10.0.0.2", text=True), Datagrams(h3, "10.0.0.2", [net["h2"]], every_s=0.0005)
         for _ in range(3):
             net["s1"].dpctl("del-flows")
             wait_until("forwarding", lambda: not lost(h1, "10.0.0.2", 1))
         blocked.send_signal(signal.SIGINT)
         assert " 0 received" in (said := blocked.communicate()[0]), said
+        assert (counts := datagrams.stop())[1] == [0], counts
         assert " 1 received" in h1.cmd(f"ping -n -c 1 -W 5 -p {b'fail'.hex()} 10.0.0.2")
         net["s1"].dpctl("del-flows")
         wait_until("forwarding after a failed on_gained", lambda: not lost(h1, "10.0.0.2", 1))

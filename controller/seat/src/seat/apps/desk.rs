@@ -9,7 +9,7 @@ use crate::apps::replica::Piece;
 use crate::apps::{AppNote, digest};
 use crate::seat::backlog::Queue;
 use crate::seat::cx::Cx;
-use crate::seat::{Io, SeatEvent, Timer};
+use crate::seat::{Io, Right, SeatEvent, Timer};
 use crate::stream::Stamp;
 use baton_app::protocol::Event;
 use baton_app::{Options, State, limits};
@@ -263,6 +263,8 @@ impl Apps {
     /// Sends what the agendas have to send, asks about their events, and sets the timer for the next.
     pub(super) fn follow_agendas(&mut self, cx: &mut Cx<'_, impl Io>, unix_ms: u64) {
         let mut next_ms: Option<u64> = None;
+        // The application that the others' commands wait for may have ended.
+        self.send(cx, Right::Owner, Vec::new());
         for app in 0..self.desks.len() {
             if matches!(self.chain.presence(app), Presence::Away | Presence::Out) {
                 self.restore_guard(cx, app);

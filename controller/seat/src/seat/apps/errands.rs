@@ -80,7 +80,8 @@ impl Apps {
             agenda.set_mark(&mark, (errand.id, 0));
             self.save(app);
             self.complete(cx, app, &mut messages);
-            self.send(cx, app, messages, occasion);
+            self.screen(cx, app, &mut messages, occasion);
+            messages.iter().for_each(|message| _ = cx.sending(occasion.right).command(message));
         }
         Ok(Message::BarrierRequest)
     }

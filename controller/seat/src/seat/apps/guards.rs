@@ -6,7 +6,10 @@ use crate::seat::cx::Cx;
 use crate::seat::{Io, Right};
 use baton_app::Change;
 use openflow::framing::Frames;
-use openflow::{Action, FlowMod, FlowModCommand, Instruction, Message, PortNo, Version, Xid};
+use openflow::{
+    Action, FlowMod, FlowModCommand, FlowModFlags, Instruction, Message, PortNo, Version, Xid,
+};
+use std::cmp::Reverse;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -18,6 +21,8 @@ const FLOWS: &str = "guard";
 pub(super) struct Wipe {
     /// Whether the applications have yet to write their flows.
     is_open: bool,
+    /// The commands of those that have answered, until all have.
+    commands: Vec<Message>,
     /// The barrier behind those flows, until it has returned.
     barrier: Option<Xid>,
     /// The turns of the packet-ins that were raised meanwhile.
@@ -34,7 +39,7 @@ impl Apps {
         if self.leads && !self.wipe.is_open {
             let is_over = self.wipe.turns.end <= self.turns + 1;
             let first = if is_over { self.next_arrival(cx) } else { self.wipe.turns.start };
-            self.wipe = Wipe { is_open: true, barrier: None, turns: first..u64::MAX };
+            self.wipe = Wipe { is_open: true, turns: first..u64::MAX, ..Wipe::default() };
             self.desks.iter_mut().for_each(|desk| desk.is_unguarded = true);
             self.chain.regain();
             self.start_over();
@@ -46,10 +51,23 @@ impl Apps {
         self.wipe.is_open
     }
 
+    /// Sends commands of applications. After a loss of the flows, they wait until all applications have answered it.
+    pub(super) fn send(&mut self, cx: &mut Cx<'_, impl Io>, right: Right, mut new: Vec<Message>) {
+        if self.wipe.is_open {
+            self.wipe.commands.append(&mut new);
+            if self.chain.have_all_gained() {
+                new = with_guards_ahead(std::mem::take(&mut self.wipe.commands));
+            }
+        }
+        new.iter().for_each(|command| _ = cx.sending(right).command(command));
+    }
+
     /// Returns whether the applications' flows have just returned.
     pub(crate) fn end_wipe(&mut self, out: &mut impl Io) -> bool {
-        let is_over = self.wipe.is_open && (!self.leads || self.chain.have_all_gained());
+        let are_back = self.chain.have_all_gained() && self.wipe.commands.is_empty();
+        let is_over = self.wipe.is_open && (!self.leads || are_back);
         if is_over {
+            self.wipe.commands.clear();
             (self.wipe.is_open, self.wipe.barrier) =
                 (false, Some(out.send(&Message::BarrierRequest)));
         }
@@ -79,10 +97,7 @@ impl Apps {
     ) {
         let (desk, mut bytes) = (&mut self.desks[app], Vec::new());
         desk.is_unguarded = false;
-        for command in commands
-            .iter()
-            .filter(|it| desk.options.guards && matches!(it, Message::FlowMod(flow) if stops(flow)))
-        {
+        for command in commands.iter().filter(|it| desk.options.guards && as_guard(it).is_some()) {
             // The reply was checked against this version.
             let _ = openflow::encode(version, Xid(0), command, &mut bytes);
         }
@@ -107,16 +122,11 @@ impl Apps {
     /// Writes those flows for an application that cannot. The caller has checked the lease.
     pub(super) fn restore_guard(&mut self, cx: &mut Cx<'_, impl Io>, app: usize) {
         let desk = &mut self.desks[app];
-        if std::mem::take(&mut desk.is_unguarded)
-            && let Some(bytes) = self
-                .replica
-                .state(&desk.key)
-                .and_then(|state| state.get(FLOWS).cloned())
-                .or_else(|| logged(cx, &desk.key))
-        {
-            for frame in Frames::of(bytes.to_vec().into()).flatten() {
-                cx.sending(Right::Owner).command(&frame.message);
-            }
+        if std::mem::take(&mut desk.is_unguarded) {
+            let kept = self.replica.state(&desk.key).and_then(|state| state.get(FLOWS).cloned());
+            let bytes = kept.or_else(|| logged(cx, &desk.key)).unwrap_or_default();
+            let frames = Frames::of(bytes.to_vec().into()).flatten();
+            self.send(cx, Right::Owner, frames.map(|frame| frame.message).collect());
         }
     }
 }
@@ -125,10 +135,20 @@ fn logged(cx: &Cx<'_, impl Io>, key: &str) -> Option<Arc<[u8]>> {
     cx.out.read(|log| log.app_record(cx.view.dpid, key)?.durable.get(FLOWS).cloned())
 }
 
-/// Returns whether a flow lasts, and drops its packets or sends them only to the controller.
-fn stops(flow: &FlowMod) -> bool {
+/// Puts copies of the flows that stop packets first, from the highest priority down. The other order would leak packets for longer
+/// than it lasts, because Open vSwitch caches what the lower flow does.
+fn with_guards_ahead(commands: Vec<Message>) -> Vec<Message> {
+    let mut guards = Vec::from_iter(commands.iter().filter_map(as_guard).cloned());
+    guards.sort_by_key(|flow| Reverse(flow.priority));
+    let copies = guards.into_iter().map(|flow| flow.with_flags(FlowModFlags::empty()));
+    copies.map(Message::FlowMod).chain(commands).collect()
+}
+
+/// Returns the flow of a command if it lasts, and drops its packets or sends them only to the controller.
+fn as_guard(command: &Message) -> Option<&FlowMod> {
+    let Message::FlowMod(flow) = command else { return None };
     let asks = |action: &Action| matches!(action, Action::Output { port: PortNo::CONTROLLER, .. });
     let only_asks = |it: &Instruction| matches!(it, Instruction::ApplyActions(actions) if actions.iter().all(asks));
-    (flow.command, flow.idle_timeout, flow.hard_timeout) == (FlowModCommand::Add, 0, 0)
-        && flow.instructions.iter().all(only_asks)
+    let lasts = (flow.command, flow.idle_timeout, flow.hard_timeout) == (FlowModCommand::Add, 0, 0);
+    (lasts && flow.instructions.iter().all(only_asks)).then_some(flow)
 }

@@ -136,8 +136,9 @@ impl Apps {
         unix_ms: u64,
         occasion: Occasion<'_>,
     ) {
-        let Effects { messages, additions, proposals, ticks_soon, .. } = effects;
-        self.send(cx, app, messages, occasion);
+        let Effects { mut messages, additions, proposals, ticks_soon, .. } = effects;
+        self.screen(cx, app, &mut messages, occasion);
+        self.send(cx, occasion.right, messages);
         if let Some(agenda) = self.desks[app].agenda.as_mut().filter(|_| !additions.is_empty()) {
             agenda.add(additions, unix_ms);
             self.save(app);
@@ -201,22 +202,23 @@ impl Apps {
         }
     }
 
-    pub(super) fn send(
+    /// Leaves out the flows that would replace declared ones, and reports those that tie with them.
+    pub(super) fn screen(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         app: usize,
-        messages: Vec<Message>,
+        messages: &mut Vec<Message>,
         occasion: Occasion<'_>,
     ) {
-        for message in messages {
-            match &message {
+        messages.retain(|message| {
+            match message {
                 Message::FlowMod(flow)
                     if flow.command == FlowModCommand::Add
                         && occasion.tables.has_place_of(flow) =>
                 {
                     let why = format!("a declared flow has the place of {}", ofctl::flow(flow));
                     cx.out.report(SeatEvent::AppFailed(app, &why));
-                    continue;
+                    return false;
                 }
                 Message::FlowMod(flow)
                     if flow.command == FlowModCommand::Add
@@ -237,8 +239,8 @@ impl Apps {
                 }
                 _ => {}
             }
-            cx.sending(occasion.right).command(&message);
-        }
+            true
+        });
     }
 }
 
