@@ -4,7 +4,7 @@
     sudo testbed/mininet/old_tables.py FIXTURE...     such as 0.6/site
     sudo testbed/mininet/old_tables.py --freeze       runs the last release, and writes its fixture
 
-Connections from before the start go on, no denied datagram passes, and switched mode loses no ping.
+Connections from before the start go on, no denied datagram passes, and switched mode loses no ping, nor a datagram of a multicast group.
 The tables end as this build writes them into empty switches.
 A fixture is a file testbed/tests/data/releases/FIXTURE.tar.gz. It has one node's data, the tables, and a `Plan`.
 Ends with one JSON object; exits 0 only if all is well.
@@ -97,6 +97,7 @@ def check(fixture: Path) -> dict[str, int]:
         with net.denying(plan.denied):
             connections, ping = net.connect_all(), Ping(net["h1"], net["h2"].IP())
             with net.denying([("h2", net["h2"].IP(), port) for port, _, _ in plan.blocks]):
+                groups = [Datagrams(net["h1"], group, [], [net["h2"]]) for group in plan.file.get("apps", {}).get("multicast", ())]
                 net.start_node()
                 net.await_conversion(connections)
                 connections += net.connect_all()
@@ -106,6 +107,8 @@ def check(fixture: Path) -> dict[str, int]:
                 net.await_datagram(port)
             net.announce_hosts()
             converted = settled(net.names)
+            for sent, [arrived] in map(Datagrams.stop, groups):
+                assert arrived == sent, f"{arrived} of {sent} datagrams have reached a member of their group"
             lost = ping.stop()
             # In reactive mode, frames need the node, which forwards none while it probes the ports.
             assert not lost or net.cluster.ask("forwarding") == {"forwarding": "reactive"}, f"{lost} of {ping.sent} pings were lost"

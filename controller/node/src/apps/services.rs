@@ -63,6 +63,8 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 const LINGER: Duration = Duration::from_millis(300);
 /// Time that a switch has to install the objects of a stage.
 const INSTALL_WITHIN: Duration = Duration::from_secs(30);
+/// Time in which switches reconnect and hosts answer, after all nodes were down.
+const RELEARN_WITHIN: Duration = Duration::from_secs(20);
 /// Notes that a status holds, and bytes of each.
 const MAX_NOTES: (usize, usize) = (20, 500);
 const MAX_FAULTS: usize = 5;
@@ -81,11 +83,7 @@ pub(crate) fn start(member: &Member) {
 pub fn list(state: &Ownership, extensions: &Extensions) -> Vec<proto::Service> {
     let service = |(name, _): &(String, _)| {
         let items = state.apps().get(name)?;
-        let status: Option<Status> =
-            items.get(STATUS).and_then(|it| serde_json::from_str(&it.value).ok());
-        let revision = items.get(SECTION).map_or(0, |it| it.revision);
-        let Status { objects, notes, error, faults, .. } = status.clone().unwrap_or_default();
-        let is_current = status.is_some_and(|it| it.revision == revision);
+        let (Status { objects, notes, error, faults, .. }, is_current) = status_in(items);
         let (is_in_force, error) =
             (is_current && error.is_none(), error.filter(|_| is_current).unwrap_or_default());
         Some(proto::Service {
@@ -98,6 +96,15 @@ pub fn list(state: &Ownership, extensions: &Extensions) -> Vec<proto::Service> {
         })
     };
     extensions.services.iter().filter_map(service).collect()
+}
+
+/// Returns a service's status, and whether it is that of the present section.
+fn status_in(items: &BTreeMap<String, Item>) -> (Status, bool) {
+    let status: Option<Status> =
+        items.get(STATUS).and_then(|it| serde_json::from_str(&it.value).ok());
+    let revision = items.get(SECTION).map_or(0, |it| it.revision);
+    let is_current = status.as_ref().is_some_and(|it| it.revision == revision);
+    (status.unwrap_or_default(), is_current)
 }
 
 /// Calls a service. A panic counts as an error.
@@ -126,6 +133,10 @@ impl Planner {
             (log.consensus.leader(), log.feed.clone(), registry.hosts.watch());
         let mut settled: Option<(Inputs, Option<Instant>)> = None;
         let mut sections = feed.only(|it| it.apps);
+        // No node stores the hosts, so the first leader after a restart of all knows none.
+        let _ = leadership.wait_for(|leader| leader.is_me).await;
+        let knows_none = registry.hosts.directory().iter().next().is_none();
+        let mut relearns_until = knows_none.then(|| Instant::now() + RELEARN_WITHIN);
         while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
             feed.take();
             sections.take();
@@ -140,7 +151,15 @@ impl Planner {
                 })
             };
             if let Some(inputs) = inputs.filter(|inputs| !is_settled(inputs)) {
-                let again = self.round(&inputs).await;
+                let again = match relearns_until {
+                    Some(end) if Instant::now() < end && self.relearn(&inputs).await => {
+                        Some(RETRY_AFTER)
+                    }
+                    _ => {
+                        relearns_until = None;
+                        self.round(&inputs).await
+                    }
+                };
                 settled = Some((inputs, again.map(|after| Instant::now() + after)));
                 self.pause(&mut sections, section).await;
                 continue;
@@ -182,17 +201,41 @@ impl Planner {
         Some(Inputs { network, unfit, items, declared: state.declared().clone() })
     }
 
+    /// Seeks the hosts that the plan in force has known. Returns whether one of them or a port is missing, so that the plan must stay.
+    async fn relearn(&self, inputs: &Inputs) -> bool {
+        if !status_in(&inputs.items).1 {
+            return false;
+        }
+        let (mut revision, known) = inputs.network.entries.of(&self.name);
+        // A section may name ports that this node has not seen yet.
+        let lacks_ports = inputs.network.switches.values().any(|it| it.ports.is_empty());
+        let Ok(Plan { entries, faults, .. }) = self.plan(inputs).await else { return lacks_ports };
+        let seeks = entries
+            .into_iter()
+            .filter(|(name, it)| matches!(*it.1, Entry::Seek(..)) && !known.contains_key(name));
+        // With names of their own, they remain news until a whole plan removes them.
+        let mut seeks = Vec::from_iter(seeks.map(|(name, it)| (format!("re{name}"), Some(it.1))));
+        let is_any_missing = !seeks.is_empty() || lacks_ports && !faults.is_empty();
+        seeks.retain(|(name, _)| !known.contains_key(name));
+        // The next call repeats a change that has failed.
+        if !seeks.is_empty() {
+            let _ = self.set_entries(inputs, &mut revision, seeks).await;
+        }
+        is_any_missing
+    }
+
+    async fn plan(&self, inputs: &Inputs) -> Result<Plan, String> {
+        let section = inputs.items.get(SECTION).map(|it| it.value.clone());
+        plan(Arc::clone(&self.service), inputs.network.clone(), &inputs.items, section).await
+    }
+
     /// Returns the time after which the next round is due, even if nothing changes.
     async fn round(&self, inputs: &Inputs) -> Option<Duration> {
         let section = inputs.items.get(SECTION);
         let mut status =
             Status { revision: section.map_or(0, |it| it.revision), ..Status::default() };
         let done = async {
-            let section = section.map(|it| it.value.clone());
-            let plan =
-                plan(Arc::clone(&self.service), inputs.network.clone(), &inputs.items, section)
-                    .await
-                    .map_err(Stop::Failed)?;
+            let plan = self.plan(inputs).await.map_err(Stop::Failed)?;
             let notes =
                 inputs.unfit.values().chain(&plan.faults).chain(&plan.notes).take(MAX_NOTES.0);
             status.faults = plan.faults.iter().take(MAX_FAULTS).map(|it| clip(it)).collect();
@@ -401,7 +444,7 @@ impl Planner {
         let mut deadline = Instant::now() + INSTALL_WITHIN;
         loop {
             let (asked, mut is_any_silent) = (std::mem::take(&mut waiting), false);
-            let mut answers = owners.states(asked.clone());
+            let mut answers = owners.states(asked.clone(), None);
             for &dpid in &asked {
                 let answer = answers.next().await.flatten();
                 let is_connected = log.consensus.read(|state| {

@@ -41,12 +41,8 @@ impl<'a> Owners<'a> {
     }
 
     /// Returns the state of each declared object, for each of these switches in turn. A switch whose owner does not answer has none.
-    pub fn states(&self, switches: Vec<Dpid>) -> BoxStream<'_, Option<DeclaredStates>> {
-        self.states_of(switches, None)
-    }
-
-    /// Does the same, but may leave out all objects except a `flow` of that name.
-    pub fn states_of(
+    /// With a `flow`, all objects except the flow of that name may be left out.
+    pub fn states(
         &self,
         switches: Vec<Dpid>,
         flow: Option<String>,

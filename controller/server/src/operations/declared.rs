@@ -107,7 +107,7 @@ impl Operations {
             let owners = ask_owners(&node);
             let asked = wanted.iter().map(|(dpid, _)| *dpid).filter(|_| request.states);
             let flow = request.name.clone().filter(|_| kind == Some(ObjectKind::Flow));
-            let mut answers = owners.states_of(asked.collect(), flow);
+            let mut answers = owners.states(asked.collect(), flow);
             for (dpid, declared) in wanted {
                 let states = by_object(answers.next().await.flatten());
                 let mut rest = objects(&declared, kind, request.name.as_deref(), &states)
