@@ -20,8 +20,7 @@ use crate::packet::ethernet::{self, EXPERIMENTAL};
 use bytes::Bytes;
 use openflow::{
     Action, BufferId, Dpid, FlowMod, FlowModCommand, Instruction, MacAddr, Match, Message,
-    PacketIn, PacketInReason, PacketOut, Port, PortConfig, PortNo, PortReason, PortState,
-    PortStatus, TableId, Text, key,
+    PacketIn, PacketOut, Port, PortConfig, PortNo, PortReason, PortState, PortStatus, Text, key,
 };
 use std::time::Duration;
 
@@ -112,15 +111,7 @@ pub(super) fn frame(dst: MacAddr, src: MacAddr, ethertype: u16, payload: &[u8]) 
 }
 
 pub(super) fn packet_in(in_port: u32, data: Bytes) -> PacketIn {
-    PacketIn {
-        buffer_id: BufferId::NO_BUFFER,
-        total_len: data.len() as u16,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
-        cookie: 0,
-        fields: Match::any().with(key::IN_PORT, PortNo(in_port)),
-        data,
-    }
+    PacketIn::miss(PortNo(in_port), data)
 }
 
 /// Returns the key of a node.

@@ -34,6 +34,20 @@ pub struct PacketIn {
 }
 
 impl PacketIn {
+    /// Returns the packet-in for a whole packet that has matched no flow of table 0. Its cookie is 0.
+    pub fn miss(in_port: PortNo, data: impl Into<Bytes>) -> Self {
+        let data = data.into();
+        Self {
+            buffer_id: BufferId::NO_BUFFER,
+            total_len: data.len().try_into().unwrap_or(u16::MAX),
+            reason: PacketInReason::TABLE_MISS,
+            table_id: TableId(0),
+            cookie: 0,
+            fields: Match::any().with(key::IN_PORT, in_port),
+            data,
+        }
+    }
+
     /// Returns the port where the packet came in.
     #[inline]
     pub fn in_port(&self) -> Option<PortNo> {

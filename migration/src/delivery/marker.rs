@@ -122,15 +122,7 @@ pub(super) mod tests {
     use super::*;
 
     pub(in crate::delivery) fn packet(port: PortNo, data: Bytes) -> PacketIn {
-        PacketIn {
-            buffer_id: openflow::BufferId::NO_BUFFER,
-            total_len: 60,
-            reason: openflow::PacketInReason::APPLY_ACTION,
-            table_id: openflow::TableId(0),
-            cookie: 0,
-            fields: Match::any().with(key::IN_PORT, port),
-            data,
-        }
+        PacketIn { reason: openflow::PacketInReason::APPLY_ACTION, ..PacketIn::miss(port, data) }
     }
 
     #[test]

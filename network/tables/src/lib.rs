@@ -28,7 +28,7 @@ pub mod standard;
 mod tests;
 
 pub use declared::{
-    Claim, Declarations, Declared, Expiry, Flows, Kind, State, Status, Target,
+    Claim, Declarations, Declared, Expiry, Flows, Kind, State, Status, TRANSPORT_FIELDS, Target,
     numbers_used_by_flow, numbers_used_by_group,
 };
 pub use exchange::Sender;

@@ -7,8 +7,7 @@ use network::{
     PolicyChange, PortTable, Secret, Signer, Tag, Topology, Vlans,
 };
 use openflow::{
-    BufferId, Dpid, MacAddr, Match, Message, PacketIn, PacketInReason, Port, PortConfig, PortNo,
-    PortState, TableId, Text, Version, key, ofctl,
+    Dpid, MacAddr, Message, PacketIn, Port, PortConfig, PortNo, PortState, Text, Version, ofctl,
 };
 use seat::apps::replica::{Piece, Replica};
 use std::sync::Arc;
@@ -94,13 +93,5 @@ fn port(number: u8) -> Port {
 }
 
 fn packet_in(in_port: u32, frame: &[u8]) -> PacketIn {
-    PacketIn {
-        buffer_id: BufferId::NO_BUFFER,
-        total_len: frame.len() as u16,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
-        cookie: 0,
-        fields: Match::any().with(key::IN_PORT, PortNo(in_port)),
-        data: frame.to_vec().into(),
-    }
+    PacketIn::miss(PortNo(in_port), frame.to_vec())
 }

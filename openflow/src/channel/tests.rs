@@ -1,7 +1,7 @@
 use super::*;
 use crate::{
-    Capabilities, DecodeError, Dpid, FlowMod, Match, MultipartFlags, PacketIn, PacketInReason,
-    Port, PortConfig, PortNo, PortState, SwitchConfig, TableId, Text,
+    Capabilities, DecodeError, Dpid, FlowMod, MultipartFlags, PacketIn, Port, PortConfig, PortNo,
+    PortState, SwitchConfig, Text,
 };
 
 const BOTH: [Version; 2] = [Version::V1_3, Version::V1_4];
@@ -113,15 +113,7 @@ fn ports(numbers: std::ops::Range<u32>, more: bool) -> Message {
 }
 
 fn packet_in() -> Message {
-    Message::PacketIn(PacketIn {
-        buffer_id: crate::BufferId::NO_BUFFER,
-        total_len: 0,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
-        cookie: 0,
-        fields: Match::any(),
-        data: Bytes::new(),
-    })
+    Message::PacketIn(PacketIn::miss(PortNo(1), Bytes::new()))
 }
 
 fn error(code: ErrorCode) -> Message {

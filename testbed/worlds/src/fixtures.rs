@@ -1,13 +1,12 @@
 //! The switch, the settings, the keys and the commands of the log that all worlds begin with.
 
-use bytes::Bytes;
 use migration::NodeId;
 use migration::gate::Limit;
 use network::{Key, Keyring, Secret, Signer, Tag};
 use openflow::channel::SwitchInfo;
 use openflow::{
-    BufferId, Capabilities, Dpid, GenerationId, MacAddr, Match, PacketIn, PacketInReason, Port,
-    PortConfig, PortNo, PortState, Role, TableId, Text, Version, key,
+    Capabilities, Dpid, GenerationId, MacAddr, Port, PortConfig, PortNo, PortState, Role, TableId,
+    Text, Version,
 };
 use seat::Settings;
 use state::{Command, Op, Setting};
@@ -42,18 +41,6 @@ pub(crate) fn switch(version: Version) -> SwitchInfo {
 /// Returns the settings of a seat that has no meter and no guest.
 pub(crate) fn settings(held: Limit) -> Settings {
     Settings { held, table: TableId(0), may_meter: false, has_guest: false }
-}
-
-pub(crate) fn packet_in(in_port: PortNo, data: Bytes) -> PacketIn {
-    PacketIn {
-        buffer_id: BufferId::NO_BUFFER,
-        total_len: data.len() as u16,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
-        cookie: 0,
-        fields: Match::any().with(key::IN_PORT, in_port),
-        data,
-    }
 }
 
 /// Returns a command without an actor or a time.

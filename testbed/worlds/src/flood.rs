@@ -83,7 +83,7 @@ const WARM_UP: u32 = 15;
 
 fn packet_in(buffer_id: BufferId, port: PortNo, data: Bytes) -> Message {
     let cookie = PacketIn::NO_COOKIE;
-    Message::PacketIn(PacketIn { buffer_id, cookie, ..fixtures::packet_in(port, data) })
+    Message::PacketIn(PacketIn { buffer_id, cookie, ..PacketIn::miss(port, data) })
 }
 
 fn flood(version: Version) -> Bytes {

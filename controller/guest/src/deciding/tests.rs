@@ -3,10 +3,7 @@ use crate::Sightings;
 use bytes::Bytes;
 use migration::NodeId;
 use openflow::framing::Frames;
-use openflow::{
-    BufferId, Dpid, ErrorCode, ErrorMessage, FlowMod, Frame, Match, Message, PacketIn,
-    PacketInReason, TableId, Version, Xid,
-};
+use openflow::{Dpid, ErrorCode, ErrorMessage, FlowMod, Frame, Message, PacketIn, Version, Xid};
 use proptest::prelude::*;
 use seat::{GuestNote, Writer};
 use state::Decider;
@@ -51,15 +48,7 @@ fn write(number: u16) -> Frame {
 }
 
 fn packet(data: &'static [u8]) -> PacketIn {
-    PacketIn {
-        buffer_id: BufferId::NO_BUFFER,
-        total_len: 0,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
-        cookie: 0,
-        fields: Match::any(),
-        data: Bytes::from_static(data),
-    }
+    PacketIn::miss(openflow::PortNo(1), data)
 }
 
 proptest! {

@@ -1,10 +1,7 @@
 //! Messages that are under way when the switch changes hands.
 
 use super::*;
-use openflow::{
-    BufferId, Match, MultipartReply, MultipartReplyBody, PacketIn, PacketInReason, PacketOut,
-    TableId,
-};
+use openflow::{MultipartReply, MultipartReplyBody, PacketIn, PacketOut};
 use seat::GuestPacket;
 
 impl Rig {
@@ -16,15 +13,7 @@ impl Rig {
 }
 
 pub(super) fn packet(byte: u8) -> PacketIn {
-    PacketIn {
-        buffer_id: BufferId::NO_BUFFER,
-        total_len: 1,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
-        cookie: 0,
-        fields: Match::any(),
-        data: vec![byte].into(),
-    }
+    PacketIn::miss(PortNo(1), vec![byte])
 }
 
 fn answer(byte: u8) -> Message {

@@ -361,20 +361,12 @@ impl Run {
 pub(crate) mod tests {
     use super::*;
     use crate::stream::Stream;
-    use openflow::{BufferId, Match, PacketInReason, PortNo, TableId, Xid, key};
+    use openflow::{PortNo, Xid};
     use proptest::prelude::*;
 
     /// Returns a packet-in whose cookie and bytes are `number`.
     pub(crate) fn packet(number: u64, bytes: usize) -> PacketIn {
-        PacketIn {
-            buffer_id: BufferId::NO_BUFFER,
-            total_len: bytes as u16,
-            reason: PacketInReason::TABLE_MISS,
-            table_id: TableId(0),
-            cookie: number,
-            fields: Match::any().with(key::IN_PORT, PortNo(1)),
-            data: vec![number as u8; bytes].into(),
-        }
+        PacketIn { cookie: number, ..PacketIn::miss(PortNo(1), vec![number as u8; bytes]) }
     }
 
     /// Returns the run of packet-ins that come in one read.

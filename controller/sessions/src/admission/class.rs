@@ -70,7 +70,7 @@ const BEACON: &[u8; 8] = b"\x88\xb5BEACON";
 #[cfg(test)]
 mod tests {
     use super::*;
-    use openflow::{BufferId, Match, PacketIn, PacketInReason, PortNo, TableId, Version, Xid, key};
+    use openflow::{Match, PacketIn, PortNo, Version, Xid, key};
 
     fn encoded(version: Version, message: Message) -> Vec<u8> {
         let mut bytes = vec![];
@@ -81,15 +81,7 @@ mod tests {
     }
 
     fn packet_in(fields: Match, data: &'static [u8]) -> Message {
-        Message::PacketIn(PacketIn {
-            buffer_id: BufferId::NO_BUFFER,
-            total_len: 60,
-            reason: PacketInReason::TABLE_MISS,
-            table_id: TableId(0),
-            cookie: PacketIn::NO_COOKIE,
-            fields,
-            data: Bytes::from_static(data),
-        })
+        Message::PacketIn(PacketIn { fields, ..PacketIn::miss(PortNo(1), data) })
     }
 
     #[test]

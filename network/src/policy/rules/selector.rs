@@ -32,25 +32,6 @@ pub(crate) enum PortName {
     Name(String),
 }
 
-/// Fields that only the first fragment of a datagram has.
-const TRANSPORT: [FieldId; 16] = [
-    key::TCP_SRC.id(),
-    key::TCP_DST.id(),
-    key::TCP_FLAGS.id(),
-    nxm::TCP_FLAGS.id(),
-    nxm::ONF_TCP_FLAGS.id(),
-    key::UDP_SRC.id(),
-    key::UDP_DST.id(),
-    key::SCTP_SRC.id(),
-    key::SCTP_DST.id(),
-    key::ICMPV4_TYPE.id(),
-    key::ICMPV4_CODE.id(),
-    key::ICMPV6_TYPE.id(),
-    key::ICMPV6_CODE.id(),
-    key::IPV6_ND_TARGET.id(),
-    key::IPV6_ND_SLL.id(),
-    key::IPV6_ND_TLL.id(),
-];
 /// The fields that a reply has exchanged.
 pub(crate) const SIDES: [[FieldId; 2]; 6] = [
     [key::ETH_SRC.id(), key::ETH_DST.id()],
@@ -175,7 +156,8 @@ impl Variant {
         let protocol = (self.ethertype() == Some(IPV6)).then_some(key::IP_PROTO.id());
         let cubes = || self.lists.iter().flat_map(|list| list.first()).chain([&self.base]);
         let is_asked = |id: &FieldId| cubes().any(|cube| cube.get(*id).is_some());
-        TRANSPORT.into_iter().chain(protocol).filter(is_asked).collect()
+        let flags = [nxm::TCP_FLAGS.id(), nxm::ONF_TCP_FLAGS.id()];
+        tables::TRANSPORT_FIELDS.into_iter().chain(flags).chain(protocol).filter(is_asked).collect()
     }
 
     /// Splits a variant that depends on transport headers: the packets that show them, and the later fragments that may belong to those.

@@ -17,6 +17,7 @@ mod tracking;
 
 pub use expiry::Expiry;
 pub use flows::Flows;
+pub use normal::TRANSPORT_FIELDS;
 pub(crate) use normal::content;
 pub(crate) use objects::Objects;
 pub use spec::{numbers_used_by_flow, numbers_used_by_group};

@@ -111,7 +111,7 @@ fn is_implied(field: &Field, asks: impl Fn(FieldId) -> bool) -> bool {
     if field.id() == key::ETH_TYPE.id() {
         any(&OF_ONE_ETHERTYPE)
     } else if field.id() == key::IP_PROTO.id() {
-        any(&OF_ONE_PROTOCOL)
+        any(&TRANSPORT_FIELDS)
     } else if field.id() == key::VLAN_VID.id() {
         // A match on the VLAN priority implies a tag.
         let tag = key::VLAN_PRESENT.to_be_bytes();
@@ -137,7 +137,8 @@ const OF_ONE_ETHERTYPE: [FieldId; 13] = [
     key::IPV6_ND_TLL.id(),
 ];
 
-const OF_ONE_PROTOCOL: [FieldId; 14] = [
+/// The standard fields above IP. Each implies one protocol, and only the first fragment of a datagram has them.
+pub const TRANSPORT_FIELDS: [FieldId; 14] = [
     key::TCP_SRC.id(),
     key::TCP_DST.id(),
     key::TCP_FLAGS.id(),

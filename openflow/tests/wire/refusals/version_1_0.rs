@@ -6,9 +6,8 @@ use openflow::{
     FlowMonitorCommand, FlowMonitorFlags, FlowMonitorRequest, FlowRemovedReason, FlowStatsRequest,
     FlowUpdate, ForwardedRequest, Frame, GenerationId, GroupId, Instruction, Instructions, MacAddr,
     Match, Message, MeterFlags, MeterId, MeterMod, MeterModCommand, MultipartReply,
-    MultipartReplyBody, MultipartRequest, MultipartRequestBody, NiciraMessage, PacketIn,
-    PacketInReason, PacketOut, PortNo, QueueId, RequestForward, Role, RoleRequest, TableId,
-    Version, Xid, key, nxm,
+    MultipartReplyBody, MultipartRequest, MultipartRequestBody, NiciraMessage, PacketIn, PacketOut,
+    PortNo, QueueId, RequestForward, Role, RoleRequest, TableId, Version, Xid, key, nxm,
 };
 
 use super::assert_refused;
@@ -146,13 +145,9 @@ fn what_1_0_cannot_say_is_not_written() {
     };
     let forward = RequestForward { xid: Xid(1), request: ForwardedRequest::MeterMod(meter_mod) };
     let packet_in = PacketIn {
-        buffer_id: openflow::BufferId::NO_BUFFER,
-        total_len: 0,
-        reason: PacketInReason::TABLE_MISS,
-        table_id: TableId(0),
         cookie: PacketIn::NO_COOKIE,
         fields: any(),
-        data: Bytes::new(),
+        ..PacketIn::miss(PortNo(1), Bytes::new())
     };
     let no_change = RoleRequest::new(Role::NoChange, GenerationId(0));
     let mask = MacAddr([0xff, 0, 0, 0, 0, 0]);

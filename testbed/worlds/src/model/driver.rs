@@ -3,14 +3,16 @@
 use super::log::number;
 use super::node::{Batch, Flaw, Outputs, Proposal, Reply, Request, Setting, of_engine};
 use super::switch::Effect;
-use crate::fixtures::{keyring, packet_in};
+use crate::fixtures::keyring;
 use crate::stubs::io_stubs;
 use bytes::Bytes;
 use migration::engine::{self, Action, Engine, PeerMessage, Side};
 use migration::gate::Order;
 use migration::{NodeId, Token};
 use network::{Keyring, Signer, Topology};
-use openflow::{Action as FlowAction, FlowModCommand, Message, PacketOut, PortNo, Role, Xid};
+use openflow::{
+    Action as FlowAction, FlowModCommand, Message, PacketIn, PacketOut, PortNo, Role, Xid,
+};
 use seat::{Body, Cut, HandOver, Io, Marker, Reading, SeatEvent, Timer};
 use state::{Op, Ownership};
 use std::collections::{BTreeSet, VecDeque};
@@ -185,7 +187,7 @@ impl Io for Driver<'_> {
                 Request::Barrier { xid: self.next_xid(true), refused: false }
             }
             Message::PacketOut(packet) => {
-                let back = packet_in(PortNo::CONTROLLER, packet.data.clone());
+                let back = PacketIn::miss(PortNo::CONTROLLER, packet.data.clone());
                 let Reading::Marker(marker) = Marker::read(&back) else { return Xid(0) };
                 self.kept.requests.push_back(Request::Marker { of: marker.target });
                 return Xid(MARKER);

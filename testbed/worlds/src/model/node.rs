@@ -4,7 +4,7 @@ use super::driver::{Driver, DriverState};
 use super::log::SWITCH;
 use super::switch::Effect;
 use crate::answering::Answering;
-use crate::fixtures::{self, packet_in};
+use crate::fixtures;
 use crate::shared::Shared;
 use bytes::Bytes;
 use migration::engine::{self, Engine, Side, Terms};
@@ -14,8 +14,8 @@ use migration::{AbortReason, NodeId, Token};
 use openflow::channel::SwitchInfo;
 use openflow::{
     Desc, ErrorCode, ErrorMessage, FlowRemoved, FlowRemovedReason, Frame, GenerationId, Match,
-    Message, MultipartReply, MultipartReplyBody, PacketOut, PortNo, Role, RoleReason, RoleRequest,
-    RoleStatus, TableId, Version, Xid,
+    Message, MultipartReply, MultipartReplyBody, PacketIn, PacketOut, PortNo, Role, RoleReason,
+    RoleRequest, RoleStatus, TableId, Version, Xid,
 };
 use seat::{Body, HandOver, Marker, Party, Seat, Timer};
 use state::Ownership;
@@ -393,7 +393,7 @@ impl Node {
 
     /// A bound of the gate is reached.
     pub(crate) fn overflow(&mut self, setting: Setting<'_>) -> Outputs {
-        let packet = packet_in(PortNo(1), vec![0; TOO_LONG + HELD.bytes].into());
+        let packet = PacketIn::miss(PortNo(1), vec![0; TOO_LONG + HELD.bytes]);
         self.take_in(Xid(0), Message::PacketIn(packet), setting)
     }
 
@@ -407,7 +407,7 @@ impl Node {
                 return Outputs::default();
             }
             Reply::PacketIn(packet) => {
-                (Xid(0), Message::PacketIn(packet_in(PortNo(1), number_of(packet))))
+                (Xid(0), Message::PacketIn(PacketIn::miss(PortNo(1), number_of(packet))))
             }
             Reply::Marker { .. }
                 if setting.flaw == Some(Flaw::EarlyMarkerIsIgnored) && self.side().is_none() =>
@@ -541,7 +541,7 @@ fn marker(of: NodeId, setting: Setting<'_>) -> Message {
     let Message::PacketOut(PacketOut { data, .. }) = marker.packet_out() else {
         unreachable!("a marker is a packet-out")
     };
-    Message::PacketIn(packet_in(PortNo::CONTROLLER, data))
+    Message::PacketIn(PacketIn::miss(PortNo::CONTROLLER, data))
 }
 
 /// Returns what the switch tells when the marker's flow is deleted.
