@@ -21,7 +21,7 @@ from contextlib import ExitStack, closing, suppress
 from functools import partial
 from pathlib import Path
 from random import Random
-from statistics import median
+from statistics import mean, median
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
@@ -33,6 +33,7 @@ from lab import PATIENCE_S, PROGRAM, Lab, until
 SAME, GROWS = 2, 15
 # A feature is called this often. It gets fewer calls, but at least three, if they take longer than this.
 CALLS, CALLS_S = 15, 2
+SAMPLE_S = 0.1
 TORUS = {16: (4, 4), 160: (10, 16)}
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -445,7 +446,12 @@ class Meter:
         pids = [int(file.parent.name) for file in Path("/proc").glob("[0-9]*/cmdline") if file.read_bytes().split(b"\0")[1:2] == [b"run"]]
         # These are the clocks that clock_getcpuclockid(3) returns.
         self.clocks = [~pid << 3 | 2 for pid in pids]
-        self.idle_cores = median(self.cores(0.1) for _ in range(15 if pids else 1))
+        self.idle = [self.cores(SAMPLE_S) for _ in range(30 if pids else 1)]
+
+    def idle_s(self, seconds: float) -> float:
+        """Returns what idle nodes usually use in so many seconds. They work in bursts, which a short time misses and a long one does not."""
+        count = min(int(seconds / SAMPLE_S) + 1, len(self.idle))
+        return seconds * median(mean(self.idle[first : first + count]) for first in range(len(self.idle) - count + 1))
 
     def nodes_s(self) -> float:
         return sum(map(time.clock_gettime, self.clocks))
@@ -462,9 +468,9 @@ class Meter:
         began, own_s, nodes_s = time.monotonic(), time.process_time(), self.nodes_s()
         call(site)
         took_s, own_s, commands_s = time.monotonic() - began, time.process_time() - own_s, children_s() - commands_s
-        while self.cores(0.005) > self.idle_cores + 0.2:
+        while self.cores(0.005) > median(self.idle) + 0.2:
             assert time.monotonic() < began + PATIENCE_S, "the nodes stay busy"
-        nodes_s = self.nodes_s() - nodes_s - self.idle_cores * (time.monotonic() - began)
+        nodes_s = self.nodes_s() - nodes_s - self.idle_s(time.monotonic() - began)
         busy_s = commands_s + site.queued_s - queued_s + sum(now - threads.get(file, 0) for file, now in busy_threads().items())
         return Cost(own_s + commands_s + max(nodes_s, 0), max(1 - busy_s / took_s, 0))
 
