@@ -63,8 +63,9 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 const LINGER: Duration = Duration::from_millis(300);
 /// Time that a switch has to install the objects of a stage.
 const INSTALL_WITHIN: Duration = Duration::from_secs(30);
-/// Time in which switches reconnect and hosts answer, after all nodes were down.
-const RELEARN_WITHIN: Duration = Duration::from_secs(20);
+/// After all nodes were down, the time in which switches reconnect, and the time from then on in which their hosts answer.
+const RECONNECT_WITHIN: Duration = Duration::from_secs(20);
+const ANSWER_WITHIN: Duration = Duration::from_secs(4);
 /// Notes that a status holds, and bytes of each.
 const MAX_NOTES: (usize, usize) = (20, 500);
 const MAX_FAULTS: usize = 5;
@@ -83,7 +84,11 @@ pub(crate) fn start(member: &Member) {
 pub fn list(state: &Ownership, extensions: &Extensions) -> Vec<proto::Service> {
     let service = |(name, _): &(String, _)| {
         let items = state.apps().get(name)?;
-        let (Status { objects, notes, error, faults, .. }, is_current) = status_in(items);
+        let status: Option<Status> =
+            items.get(STATUS).and_then(|it| serde_json::from_str(&it.value).ok());
+        let revision = items.get(SECTION).map_or(0, |it| it.revision);
+        let Status { objects, notes, error, faults, .. } = status.clone().unwrap_or_default();
+        let is_current = status.is_some_and(|it| it.revision == revision);
         let (is_in_force, error) =
             (is_current && error.is_none(), error.filter(|_| is_current).unwrap_or_default());
         Some(proto::Service {
@@ -96,15 +101,6 @@ pub fn list(state: &Ownership, extensions: &Extensions) -> Vec<proto::Service> {
         })
     };
     extensions.services.iter().filter_map(service).collect()
-}
-
-/// Returns a service's status, and whether it is that of the present section.
-fn status_in(items: &BTreeMap<String, Item>) -> (Status, bool) {
-    let status: Option<Status> =
-        items.get(STATUS).and_then(|it| serde_json::from_str(&it.value).ok());
-    let revision = items.get(SECTION).map_or(0, |it| it.revision);
-    let is_current = status.as_ref().is_some_and(|it| it.revision == revision);
-    (status.unwrap_or_default(), is_current)
 }
 
 /// Calls a service. A panic counts as an error.
@@ -136,7 +132,7 @@ impl Planner {
         // No node stores the hosts, so the first leader after a restart of all knows none.
         let _ = leadership.wait_for(|leader| leader.is_me).await;
         let knows_none = registry.hosts.directory().iter().next().is_none();
-        let mut relearns_until = knows_none.then(|| Instant::now() + RELEARN_WITHIN);
+        let mut relearns_until = knows_none.then(|| Instant::now() + RECONNECT_WITHIN);
         while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
             feed.take();
             sections.take();
@@ -151,9 +147,13 @@ impl Planner {
                 })
             };
             if let Some(inputs) = inputs.filter(|inputs| !is_settled(inputs)) {
+                let now = Instant::now();
+                if !inputs.lacks_ports() {
+                    relearns_until = relearns_until.min(Some(now + ANSWER_WITHIN));
+                }
                 let again = match relearns_until {
-                    Some(end) if Instant::now() < end && self.relearn(&inputs).await => {
-                        Some(RETRY_AFTER)
+                    Some(end) if now < end && self.relearn(&inputs).await => {
+                        Some(RETRY_AFTER.min(end - now))
                     }
                     _ => {
                         relearns_until = None;
@@ -201,14 +201,13 @@ impl Planner {
         Some(Inputs { network, unfit, items, declared: state.declared().clone() })
     }
 
-    /// Seeks the hosts that the plan in force has known. Returns whether one of them or a port is missing, so that the plan must stay.
+    /// Seeks the hosts that the plan in force does not seek. Returns whether one of them or a port is missing, so that the plan must stay.
     async fn relearn(&self, inputs: &Inputs) -> bool {
-        if !status_in(&inputs.items).1 {
+        if !inputs.items.contains_key(STATUS) {
             return false;
         }
         let (mut revision, known) = inputs.network.entries.of(&self.name);
-        // A section may name ports that this node has not seen yet.
-        let lacks_ports = inputs.network.switches.values().any(|it| it.ports.is_empty());
+        let lacks_ports = inputs.lacks_ports();
         let Ok(Plan { entries, faults, .. }) = self.plan(inputs).await else { return lacks_ports };
         let seeks = entries
             .into_iter()
@@ -510,6 +509,11 @@ impl Planner {
 }
 
 impl Inputs {
+    /// Returns whether a switch has not connected to this node yet.
+    fn lacks_ports(&self) -> bool {
+        self.network.switches.values().any(|it| it.ports.is_empty())
+    }
+
     /// Returns whether both are the same but for the time.
     fn is_like(&self, other: &Self) -> bool {
         let revisions = |it: &Self| {
