@@ -456,28 +456,13 @@ impl SharedState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::gate::Mode;
     use openflow::{GenerationId, Role};
-    use seat::Guarantees;
     use std::task::{Context, Waker};
 
     #[test]
     fn the_first_session_learns_that_the_cluster_grows_but_not_of_each_switch() {
         let (registry, peer) = (Arc::new(Registry::default()), ([127, 0, 0, 1], 1).into());
-        let status = SwitchStatus {
-            role: Role::Master,
-            generation: GenerationId(1),
-            gate: Mode::Process,
-            n_ports: 4,
-            is_open_vswitch: false,
-            lacks_port_translation: false,
-            probed: false,
-            delivery: Default::default(),
-            limitation: None,
-            is_in_step: false,
-            waits_for: None,
-            guarantees: Guarantees { roles: true, generations: true, role_status: false },
-        };
+        let status = SwitchStatus::new(Version::V1_3, Role::Master, GenerationId(1));
         let shared = SharedState::new(peer, Version::V1_3, status, Identity::default(), false);
         let first = registry.register(Dpid(1), shared).unwrap();
         let told = Vec::from_iter((100..=3_000).filter(|&switches| {

@@ -412,20 +412,9 @@ async fn a_watch_sends_running_migrations_and_then_changes() {
 
 /// Returns the state of an owner's session.
 fn session() -> Arc<SharedState> {
-    let status = SwitchStatus {
-        role: Role::Master,
-        generation: GenerationId(1),
-        gate: Mode::Process,
-        n_ports: 4,
-        is_open_vswitch: false,
-        lacks_port_translation: false,
-        probed: false,
-        delivery: Default::default(),
-        limitation: None,
-        is_in_step: false,
-        waits_for: None,
-        guarantees: Guarantees { roles: true, generations: false, role_status: true },
-    };
+    let mut status = SwitchStatus::new(Version::V1_3, Role::Master, GenerationId(1));
+    status.gate = Mode::Process;
+    status.guarantees = Guarantees { roles: true, generations: false, role_status: true };
     let peer = "127.0.0.1:9".parse().unwrap();
     SharedState::new(peer, Version::V1_3, status, Default::default(), false)
 }

@@ -249,11 +249,18 @@ impl SwitchStatus {
 
     /// Returns what a switch shows when it greets.
     pub fn of(info: &SwitchInfo) -> Self {
+        let generation = info.generation_id.unwrap_or(GenerationId::UNDEFINED);
+        Self { n_ports: info.ports.len(), ..Self::new(info.version, info.role, generation) }
+    }
+
+    /// Returns the same for a switch without ports.
+    pub fn new(version: Version, role: Role, generation: GenerationId) -> Self {
+        let generations = version > Version::V1_0;
         Self {
-            role: info.role,
-            generation: info.generation_id.unwrap_or(GenerationId::UNDEFINED),
+            role,
+            generation,
             gate: Mode::Discard,
-            n_ports: info.ports.len(),
+            n_ports: 0,
             probed: false,
             is_open_vswitch: false,
             lacks_port_translation: false,
@@ -261,11 +268,7 @@ impl SwitchStatus {
             limitation: None,
             is_in_step: false,
             waits_for: None,
-            guarantees: Guarantees {
-                roles: true,
-                generations: info.version > Version::V1_0,
-                role_status: false,
-            },
+            guarantees: Guarantees { roles: true, generations, role_status: false },
         }
     }
 }
