@@ -2,6 +2,7 @@
 
 mod notation;
 mod port_names;
+pub mod select;
 pub(crate) mod setup;
 mod target;
 mod user_flows;

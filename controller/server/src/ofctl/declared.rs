@@ -6,9 +6,9 @@
 //! ```
 
 use super::entries::kind_of;
-use super::select::{is_strict, selects};
+use network::declared::select::Filter;
 use network::declared::{SharedMap, Spec, cookie};
-use openflow::{FlowMod, FlowStats, TableId};
+use openflow::{FlowMod, FlowStats};
 use state::{Declarations, ObjectKind};
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -119,11 +119,12 @@ impl Scripted {
 
     /// Returns the flows that a modification or deletion selects.
     pub(super) fn selected(&self, wanted: &FlowMod) -> impl Iterator<Item = (&Object, &FlowMod)> {
-        let has_one_place = is_strict(wanted) && wanted.table_id != TableId::ALL;
-        let place = has_one_place.then(|| place_of(&Spec::Flow(wanted.clone())));
-        self.at(place).filter_map(|object| match &object.spec {
-            Spec::Flow(flow) if selects(wanted, flow, object.cookie) => Some((object, flow)),
-            _ => None,
+        let filter = Filter::of(wanted);
+        let place = filter.only_place().map(|_| place_of(&Spec::Flow(wanted.clone())));
+        self.at(place).filter_map(move |object| {
+            let Spec::Flow(flow) = &object.spec else { return None };
+            let has_cookie = filter.may_select_cookie(object.cookie, u64::MAX);
+            (has_cookie && filter.selects_but_for_cookie(flow)).then_some((object, flow))
         })
     }
 

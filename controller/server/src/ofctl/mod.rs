@@ -16,7 +16,6 @@ mod python;
 mod query;
 mod reads;
 mod refusal;
-mod select;
 mod settle;
 
 use super::grpc::{Service, permit};
