@@ -85,6 +85,7 @@ import os
 from baton.app import App
 app = App()
 app.on_gained(lambda switch: switch.flow("icmp,actions=controller"))
+app.on_change(lambda switch: switch.flow(switch.cluster.get("command", "delete udp")))
 print(os.getpid())
 """
 AGENDA = """
@@ -289,6 +290,10 @@ def absent(_):
     with network(file, EXAMPLES / "monitor.py") as net:
         cluster, has_flow = net.cluster, lambda: "icmp" in net["s1"].dpctl("dump-flows", "table=0")
         wait_until("the guard", lambda: has_flow() and not lost(net["h1"], "10.0.0.2", 1))
+        blocks = lambda: [port for port in (7, 9) if f"udp,tp_dst={port} " in net["s1"].dpctl("dump-flows", "table=0")]
+        for command, ports in (("udp,tp_dst=7,actions=drop", [7]), ("udp,tp_dst=9,actions=drop", [7, 9]), ("delete udp,tp_dst=7", [9])):
+            cluster.ask("app", "set", "guard", "command", json.dumps(command))
+            wait_until(command, lambda ports=ports: blocks() == ports)
         file.write_text("1 / 0")
         assert "ZeroDivisionError" in cluster.call("app", "reload", "guard")[2] and not lost(net["h1"], "10.0.0.2", 1)
         for line in cluster.ask("app", "logs", "guard")["lines"]:
@@ -298,7 +303,7 @@ def absent(_):
         wait_until("a warning before restarts", lambda: "no working application" in str(cluster.call("upgrade", "check")))
         net["s1"].dpctl("del-flows")
         net["s1"].cmd("ovs-appctl bridge/reconnect s1")
-        wait_until("its flow", has_flow)
+        wait_until("its flows", lambda: has_flow() and blocks() == [9])
         rates = lambda: (cluster.call("app", "state", "monitor", "s1")[1] or {}).get("items")
         before = rates()
         wait_until("new statistics", lambda: rates() not in (None, before))

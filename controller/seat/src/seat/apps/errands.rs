@@ -80,6 +80,7 @@ impl Apps {
             agenda.set_mark(&mark, (errand.id, 0));
             self.save(app);
             self.complete(cx, app, &mut messages);
+            self.note_guards(app, &messages, false, cx.exit.version);
             self.screen(cx, app, &mut messages, occasion);
             messages.iter().for_each(|message| _ = cx.sending(occasion.right).command(message));
         }

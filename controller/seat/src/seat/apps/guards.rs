@@ -4,12 +4,14 @@ use super::Apps;
 
 use crate::seat::cx::Cx;
 use crate::seat::{Io, Right};
-use baton_app::Change;
+use baton_app::{Change, limits};
+use network::declared::select::{Filter, Place};
 use openflow::framing::Frames;
 use openflow::{
     Action, FlowMod, FlowModCommand, FlowModFlags, Instruction, Message, PortNo, Version, Xid,
 };
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -88,21 +90,29 @@ impl Apps {
         self.wipe.turns.contains(&self.turns)
     }
 
-    /// Keeps those of an application's first commands that stop packets.
-    pub(super) fn note_first_commands(
+    /// Keeps an application's flows that stop packets, as these commands leave them. Its first commands begin anew.
+    pub(super) fn note_guards(
         &mut self,
         app: usize,
         commands: &[Message],
+        are_first: bool,
         version: Version,
     ) {
-        let (desk, mut bytes) = (&mut self.desks[app], Vec::new());
-        desk.is_unguarded = false;
-        for command in commands.iter().filter(|it| desk.options.guards && as_guard(it).is_some()) {
-            // The reply was checked against this version.
-            let _ = openflow::encode(version, Xid(0), command, &mut bytes);
+        let desk = &mut self.desks[app];
+        desk.is_unguarded &= !are_first;
+        if !are_first && !commands.iter().any(|it| matches!(it, Message::FlowMod(_))) {
+            return;
         }
-        let value = (!bytes.is_empty()).then(|| bytes.into());
-        if self.replica.state(&desk.key).and_then(|state| state.get(FLOWS)) != value.as_ref() {
+        let kept = self.replica.state(&desk.key).and_then(|state| state.get(FLOWS));
+        let earlier = kept.filter(|_| !are_first).map(|it| decode(it)).unwrap_or_default();
+        let mut bytes = Vec::new();
+        for guard in guards_after(earlier.iter().chain(commands)).filter(|_| desk.options.guards) {
+            // The reply was checked against this version.
+            let _ = openflow::encode(version, Xid(0), guard, &mut bytes);
+        }
+        // An empty value hides the older one of the log.
+        let value = (!bytes.is_empty() || !are_first && kept.is_some()).then(|| bytes.into());
+        if kept != value.as_ref() {
             self.replica.change(&desk.key, 0, vec![Change { key: FLOWS.to_owned(), value }]);
         }
     }
@@ -125,8 +135,7 @@ impl Apps {
         if std::mem::take(&mut desk.is_unguarded) {
             let kept = self.replica.state(&desk.key).and_then(|state| state.get(FLOWS).cloned());
             let bytes = kept.or_else(|| logged(cx, &desk.key)).unwrap_or_default();
-            let frames = Frames::of(bytes.to_vec().into()).flatten();
-            self.send(cx, Right::Owner, frames.map(|frame| frame.message).collect());
+            self.send(cx, Right::Owner, decode(&bytes));
         }
     }
 }
@@ -135,13 +144,34 @@ fn logged(cx: &Cx<'_, impl Io>, key: &str) -> Option<Arc<[u8]>> {
     cx.out.read(|log| log.app_record(cx.view.dpid, key)?.durable.get(FLOWS).cloned())
 }
 
-/// Puts copies of the flows that stop packets first, from the highest priority down. The other order would leak packets for longer
+fn decode(bytes: &[u8]) -> Vec<Message> {
+    Frames::of(bytes.to_vec().into()).flatten().map(|frame| frame.message).collect()
+}
+
+/// Returns those of the commands that add a flow which stops packets, unless a later one changes or deletes that flow.
+/// The highest priority comes first.
+fn guards_after<'a>(
+    commands: impl Iterator<Item = &'a Message>,
+) -> impl Iterator<Item = &'a Message> {
+    let mut guards = BTreeMap::new();
+    for command in commands {
+        let Message::FlowMod(flow) = command else { continue };
+        let (place, filter) = ((Reverse(flow.priority), Place::of(flow)), Filter::of(flow));
+        match as_guard(command) {
+            Some(guard) => _ = guards.insert(place, (guard, command)),
+            None if flow.command == FlowModCommand::Add => _ = guards.remove(&place),
+            None => guards.retain(|_, (guard, _)| !filter.selects(guard)),
+        }
+    }
+    guards.into_values().map(|(_, command)| command).take(limits::MAX_COMMANDS)
+}
+
+/// Puts copies of the flows that stop packets first. The other order would leak packets for longer
 /// than it lasts, because Open vSwitch caches what the lower flow does.
 fn with_guards_ahead(commands: Vec<Message>) -> Vec<Message> {
-    let mut guards = Vec::from_iter(commands.iter().filter_map(as_guard).cloned());
-    guards.sort_by_key(|flow| Reverse(flow.priority));
-    let copies = guards.into_iter().map(|flow| flow.with_flags(FlowModFlags::empty()));
-    copies.map(Message::FlowMod).chain(commands).collect()
+    let copy = |flow: &FlowMod| Message::FlowMod(flow.clone().with_flags(FlowModFlags::empty()));
+    let copies = Vec::from_iter(guards_after(commands.iter()).filter_map(as_guard).map(copy));
+    [copies, commands].concat()
 }
 
 /// Returns the flow of a command if it lasts, and drops its packets or sends them only to the controller.

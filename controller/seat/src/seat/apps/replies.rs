@@ -60,9 +60,10 @@ impl Apps {
                         self.propose_marks(cx);
                     }
                     self.replica.change(&self.names[app], manifest.version, reply.changes);
-                    if job.event == Event::Gained {
-                        self.conditions.unaligned.insert(app);
-                        self.note_first_commands(app, &effects.messages, cx.exit.version);
+                    let is_first = job.event == Event::Gained;
+                    self.conditions.unaligned.extend(is_first.then_some(app));
+                    if !matches!(job.event, Event::Packet(_)) {
+                        self.note_guards(app, &effects.messages, is_first, cx.exit.version);
                     }
                     self.apply(cx, app, effects, unix_ms, occasion);
                 }
