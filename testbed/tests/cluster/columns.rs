@@ -6,8 +6,7 @@
 use super::common::*;
 use std::fs;
 
-const EXPERIMENT: &str =
-    "topology: tree,2,2\nload: {kind: poisson, rate: 50}\nmove_every: 200ms\nduration: 1s\n";
+const EXPERIMENT: &str = "topology: tree,2,2\nload: {kind: poisson, rate: 50}\nmove_every: 200ms\nduration: 1s\ncompare: {nodes: [3, 4]}\n";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn released_columns_keep_their_places() {

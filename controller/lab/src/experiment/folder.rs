@@ -242,7 +242,14 @@ impl<'a> Folder<'a> {
         let mut file =
             File::options().create(true).append(true).open(&path).context(path.display())?;
         for rows in rows.chunks(ROWS_AT_ONCE).chain(rows.is_empty().then_some(rows)) {
-            let table = Table::of(Some(&T::default()), rows).context(name)?;
+            let mut table = Table::of(Some(&T::default()), rows).context(name)?;
+            if name == "runs.csv" {
+                // These follow the columns of swept keys, which the template lacks.
+                table = table
+                    .with_last("answered_per_s")
+                    .with_last("peer_bytes_per_s")
+                    .with_last("run");
+            }
             let header = if std::mem::take(&mut is_new) { table.header() } else { String::new() };
             file.write_all((header + &table.body()).as_bytes()).context(path.display())?;
         }
