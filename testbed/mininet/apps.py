@@ -309,7 +309,7 @@ def absent(_):
         wait_until("new statistics", lambda: rates() not in (None, before))
         assert lost(net["h1"], "10.0.0.2", 1)
         restart_all(net)
-        wait_until("its flow from the log", has_flow)
+        wait_until("its flows from the log", lambda: has_flow() and blocks() == [9])
         # Not even an owner that returns without any application lets the packets pass.
         owner = owner_of(cluster)
         sessions = log_of(cluster, owner).count("session up")

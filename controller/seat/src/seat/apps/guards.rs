@@ -110,9 +110,10 @@ impl Apps {
             // The reply was checked against this version.
             let _ = openflow::encode(version, Xid(0), guard, &mut bytes);
         }
-        // An empty value hides the older one of the log.
+        // An empty value hides the log's until that has followed.
         let value = (!bytes.is_empty() || !are_first && kept.is_some()).then(|| bytes.into());
         if kept != value.as_ref() {
+            self.conditions.unaligned.insert(app);
             self.replica.change(&desk.key, 0, vec![Change { key: FLOWS.to_owned(), value }]);
         }
     }
