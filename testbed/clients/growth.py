@@ -58,7 +58,9 @@ class Site(ExitStack):
     def start_lab(self, rows: int, columns: int, *options: str) -> None:
         """Starts three nodes with a torus of virtual switches, and waits until they know all links and hosts."""
         self.switches = rows * columns
-        lab = Lab(3, f"torus,{rows},{columns}", *options, rate=20)
+        # Delays would grow with the torus, and a node spends more on the same messages when they come further apart.
+        Path("lab.yaml").write_text(json.dumps({"topology": f"torus,{rows},{columns}", "link_delay": 0}))
+        lab = Lab(3, "lab.yaml", *options, rate=20)
         self.callback(lab.stop)
         self.use(lab.admins[0])
         self.hosts = [address(host + 1) for host in range(2 * self.switches)]
