@@ -17,18 +17,18 @@ pub(super) struct Sections {
     next: usize,
     /// Flows that were compiled for this plan.
     compiled: usize,
-    /// The inputs of all addresses.
-    addresses: u64,
+    /// The inputs of all addresses, and of all groups.
+    sharded: [u64; 2],
     /// The numbered rules, and their inputs.
     rules: (u64, RuleSections),
     /// The place of the paths.
     paths: usize,
 }
 
-/// Sections that addresses are spread over, so that a change compiles few of them.
+/// Sections that addresses, and groups, are spread over, so that a change compiles few of them.
 const SHARDS: usize = 64;
 /// Sections of every plan: one for probes, three for rules, five for forwarding, and seven more for services.
-const COUNT: usize = 16 + SHARDS;
+const COUNT: usize = 16 + 2 * SHARDS;
 
 impl Sections {
     /// Adds the next section, compiled anew if its inputs have changed.
@@ -77,23 +77,28 @@ impl Sections {
     ) {
         let entries = digest(&(setup, switch.entries.revision, switch.cut_off));
         // A class takes a new backend before that gets connections.
-        for compile in [chains::compile, groups::compile, services::uplinks] {
+        for compile in [chains::compile, groups::copies, services::uplinks] {
             self.add((entries, ports), || compile(switch));
         }
+        let before = std::mem::replace(&mut self.sharded, [entries, digest(&(entries, ports))]);
+        if before[1] == self.sharded[1] {
+            self.next += SHARDS;
+        } else {
+            let shared = groups::Shared::of(switch);
+            let inputs = digest(&(setup, ports, &shared));
+            for shard in shards(switch.entries.groups(), |it| it.1.address) {
+                self.add((inputs, &shard), || groups::compile(switch, &shared, &shard));
+            }
+        }
         self.add((entries, ports), || moves::compile(switch, routing));
-        if std::mem::replace(&mut self.addresses, entries) == entries {
+        if before[0] == entries {
             self.next += 1 + SHARDS;
         } else {
-            let (shared, mut shards) =
-                (addresses::Shared::of(switch, routing), vec![Vec::new(); SHARDS]);
+            let shared = addresses::Shared::of(switch, routing);
             self.add((switch.at, &shared), || shared.compile(switch));
-            switch
-                .entries
-                .addresses()
-                .for_each(|it| shards[digest(&it.1.ip) as usize % SHARDS].push(it));
-            shards.iter().for_each(|shard| {
-                self.add((switch.at, shard, switch.cut_off), || addresses::compile(switch, shard))
-            });
+            for shard in &shards(switch.entries.addresses(), |it| it.1.ip) {
+                self.add((switch.at, shard, switch.cut_off), || addresses::compile(switch, shard));
+            }
         }
         let directory = directory.filter(|_| anchors::are_needed(switch, routing));
         self.add((entries, ports, directory.map(Directory::revision)), || {
@@ -106,7 +111,7 @@ impl Sections {
     pub(super) fn finish(&mut self) -> (Vec<Section>, usize) {
         if self.next < COUNT {
             self.all[self.next..].fill_with(Default::default);
-            self.addresses = 0;
+            self.sharded = [0; 2];
         }
         self.next = 0;
         (
@@ -114,4 +119,11 @@ impl Sections {
             std::mem::take(&mut self.compiled),
         )
     }
+}
+
+/// Spreads items over the shards by their keys.
+fn shards<T, K: Hash>(items: impl Iterator<Item = T>, key: impl Fn(&T) -> K) -> [Vec<T>; SHARDS] {
+    let mut shards = [const { Vec::new() }; SHARDS];
+    items.for_each(|it| shards[digest(&key(&it)) as usize % SHARDS].push(it));
+    shards
 }

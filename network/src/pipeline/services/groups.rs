@@ -11,7 +11,7 @@ use super::super::ports::Role;
 use super::super::registers::{ARGUMENT, Flag, copy, load, set_port};
 use super::super::{Flows, Inner, Section, Stage, clone};
 use super::{Switch, note};
-use crate::entries::BITS;
+use crate::entries::{BITS, Group};
 use crate::policy::cube::Cube;
 use openflow::nicira::Subfield;
 use openflow::{Action, Dpid, MacAddr, PortNo, key, nxm};
@@ -24,19 +24,33 @@ const MARKED: u16 = 600;
 /// Stands for this switch among the next hops.
 const HERE: PortNo = PortNo(0);
 
+/// What the flows of each group depend on, among the other entries.
+#[derive(Hash)]
+pub(crate) struct Shared<'a> {
+    bits: Option<&'a BTreeMap<Dpid, u8>>,
+    has_senders: bool,
+}
+
+impl<'a> Shared<'a> {
+    pub(crate) fn of(Switch { dpid, entries, roles, has_paths, .. }: Switch<'a>) -> Self {
+        let bits = entries.bits().next().map(|(_, bits)| bits);
+        let has_senders = roles.iter().any(|role| !role.is_cable && role.port != PortNo::LOCAL)
+            || entries.functions().any(|(_, it)| it.dpid == dpid);
+        Self {
+            bits: bits.filter(|it| has_paths && it.values().all(|bit| *bit < BITS)),
+            has_senders,
+        }
+    }
+}
+
+/// Returns the flows of some groups.
 pub(crate) fn compile(
-    switch @ Switch { at, dpid, entries, roles, has_paths, .. }: Switch<'_>,
+    Switch { at, dpid, roles, .. }: Switch<'_>,
+    &Shared { bits, has_senders }: &Shared<'_>,
+    groups: &[([&str; 2], &Group)],
 ) -> Section {
     let mut flows = Flows::new(at);
-    let bits = entries
-        .bits()
-        .next()
-        .map(|(_, bits)| bits)
-        .filter(|it| has_paths && it.values().all(|bit| *bit < BITS));
-    bits.into_iter().for_each(|bits| add_bits(switch, bits, &mut flows));
-    let has_senders = roles.iter().any(|role| !role.is_cable && role.port != PortNo::LOCAL)
-        || entries.functions().any(|(_, it)| it.dpid == dpid);
-    for (name, group) in entries.groups().filter(|(_, it)| it.address.is_ipv4()) {
+    for &(name, group) in groups.iter().filter(|(_, it)| it.address.is_ipv4()) {
         let (packets, members) =
             (Cube::to(group.address).in_vlan(group.vlan), group.members.get(&dpid));
         let is_member = |role: &Role| {
@@ -82,12 +96,10 @@ pub(crate) fn compile(
     flows.finish_overlapping()
 }
 
-/// Adds the flows that copy a packet by its bits. No group appears in them.
-fn add_bits(
-    Switch { at, dpid, routes, .. }: Switch<'_>,
-    bits: &BTreeMap<Dpid, u8>,
-    flows: &mut Flows,
-) {
+/// Returns the flows that copy a packet by its bits. No group appears in them.
+pub(crate) fn copies(switch @ Switch { at, dpid, routes, .. }: Switch<'_>) -> Section {
+    let Some(bits) = Shared::of(switch).bits else { return Section::default() };
+    let mut flows = Flows::new(at);
     let mut behind = BTreeMap::<PortNo, BTreeSet<u8>>::new();
     for (&to, &bit) in bits {
         if let Some(port) = if to == dpid { Some(HERE) } else { routes.to(to).first().copied() } {
@@ -133,6 +145,7 @@ fn add_bits(
     );
     // A host must not choose its own bits.
     flows.add(Stage::Flood, MARKED, &marked, []);
+    flows.finish_overlapping()
 }
 
 fn mac(number: u64) -> MacAddr {
