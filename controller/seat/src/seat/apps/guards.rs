@@ -157,11 +157,14 @@ fn guards_after<'a>(
     let mut guards = BTreeMap::new();
     for command in commands {
         let Message::FlowMod(flow) = command else { continue };
-        let (place, filter) = ((Reverse(flow.priority), Place::of(flow)), Filter::of(flow));
+        let place = (Reverse(flow.priority), Place::of(flow));
         match as_guard(command) {
             Some(guard) => _ = guards.insert(place, (guard, command)),
             None if flow.command == FlowModCommand::Add => _ = guards.remove(&place),
-            None => guards.retain(|_, (guard, _)| !filter.selects(guard)),
+            None => {
+                let filter = Filter::of(flow);
+                guards.retain(|_, (guard, _)| !filter.selects(guard));
+            }
         }
     }
     guards.into_values().map(|(_, command)| command).take(limits::MAX_COMMANDS)
