@@ -85,6 +85,9 @@ pub struct DeclaredRequest {
     /// With this, the owner may leave out all objects but the flow of this name.
     #[prost(string, optional, tag = "3")]
     pub flow: ::core::option::Option<::prost::alloc::string::String>,
+    /// With this, the owner answers once the switch's pipeline has the services' entries of this revision, and lists all objects.
+    #[prost(uint64, optional, tag = "4")]
+    pub entries: ::core::option::Option<u64>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct DeclaredStates {

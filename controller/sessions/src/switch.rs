@@ -5,6 +5,7 @@ use crate::guest::Link;
 use crate::queries::Queries;
 use crate::switch_io::SwitchIo;
 use baton_metrics::clock::unix_ms;
+use baton_proto::peer::DeclaredRequest;
 use baton_registry::{Ceiling, DemandMeter, Query, Replies, Sample, SharedState, Smoother, Usage};
 use migration::engine::Side;
 use migration::gate::Mode;
@@ -30,7 +31,7 @@ pub(crate) struct Switch {
     /// The reconciler's change count at the last check.
     checked: u64,
     /// Who waits until the switch has a revision of its declarations.
-    awaiting: Vec<(u64, StatesSender)>,
+    awaiting: Vec<(DeclaredRequest, StatesSender)>,
 }
 
 type StatesSender = oneshot::Sender<(u64, Vec<Status>)>;
@@ -245,38 +246,39 @@ impl Switch {
         self.dispatcher.seat.delete_flows(&mut Driver { io, state: &mut self.state }, flows)
     }
 
-    /// Returns the revision of the declarations, and the status of each object, or at least that of one `flow`.
-    pub(crate) fn declared_states(&self, flow: Option<&str>) -> (u64, Vec<Status>) {
-        let seat = &self.dispatcher.seat;
-        if let Some(name) = flow {
-            return (seat.declared().target().revision, seat.declared().flow_states(name));
-        }
-        let (mut states, target) = (seat.declared_states(), seat.declared().target());
-        let is_installed = seat.app().has_installed(&target.setup);
-        session_core::add_rule_state(&mut states, &target.setup, is_installed);
-        (target.revision, states)
-    }
-
-    /// Reports the objects that are not installed, once the switch has confirmed or refused a revision.
-    pub(crate) fn await_declared(&mut self, revision: u64, reply_to: StatesSender) {
-        self.awaiting.push((revision, reply_to));
+    /// Reports the status of declared objects, once the switch has what the request waits for.
+    pub(crate) fn await_declared(&mut self, asked: DeclaredRequest, reply_to: StatesSender) {
+        self.awaiting.push((asked, reply_to));
         self.answer_awaiting();
     }
 
-    /// A node that does not own the switch answers at once, with the revision 0.
+    /// A node that does not own the switch answers at once.
     fn answer_awaiting(&mut self) {
         if self.awaiting.is_empty() {
             return;
         }
-        let reconciler = self.dispatcher.seat.declared();
+        let seat = &self.dispatcher.seat;
+        let (reconciler, target) = (seat.declared(), seat.declared().target());
         let is_settled = reconciler.is_owner() && reconciler.is_settled();
-        let settled = self.state.revision_of(reconciler.target()).filter(|_| is_settled);
-        let is_over = |(revision, reply_to): &mut (u64, StatesSender)| {
-            settled >= Some(*revision) || !reconciler.is_owner() || reply_to.is_closed()
+        let settled = self.state.revision_of(target).filter(|_| is_settled);
+        let (setup, is_installed) = (&target.setup, seat.app().has_installed(&target.setup));
+        let entries = (is_installed || !setup.has_pipeline).then_some(setup.entries.revision);
+        let is_over = |(asked, reply_to): &mut (DeclaredRequest, StatesSender)| {
+            let is_done = settled >= asked.awaits && entries >= asked.entries;
+            is_done || !reconciler.is_owner() || reply_to.is_closed()
         };
-        for (_, reply_to) in self.awaiting.extract_if(.., is_over) {
+        for (asked, reply_to) in self.awaiting.extract_if(.., is_over) {
+            let answer = if let Some(name) = asked.flow {
+                (target.revision, reconciler.flow_states(&name))
+            } else if asked.awaits.is_some() && asked.entries.is_none() {
+                (settled.unwrap_or_default(), reconciler.open_states())
+            } else {
+                let mut states = seat.declared_states();
+                session_core::add_rule_state(&mut states, setup, is_installed);
+                (target.revision, states)
+            };
             // The requester may be gone.
-            let _ = reply_to.send((settled.unwrap_or_default(), reconciler.open_states()));
+            let _ = reply_to.send(answer);
         }
     }
 

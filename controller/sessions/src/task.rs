@@ -395,11 +395,8 @@ impl Session {
             }
             Command::Echo => return self.drive(Event::Timeout(openflow::channel::Timer::Idle)),
             Command::DpidConflict => return self.refuse(dpid, "stranger", End::DpidConflict(dpid)),
-            Command::Declared(asked, reply_to) => match asked.awaits {
-                Some(revision) => switch.await_declared(revision, reply_to),
-                // The requester may be gone, as may those of the next two commands.
-                None => _ = reply_to.send(switch.declared_states(asked.flow.as_deref())),
-            },
+            Command::Declared(asked, reply_to) => switch.await_declared(asked, reply_to),
+            // The requesters of these two commands may be gone.
             Command::Remove(Removal { flows, reply_to }) => {
                 _ = reply_to.send(switch.delete_flows(io, &flows))
             }

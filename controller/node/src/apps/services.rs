@@ -10,7 +10,7 @@ use baton_app::{Item, SECTION};
 use baton_config::Named;
 use baton_log::feed::Feed;
 use baton_proto::admin as proto;
-use baton_proto::peer::{DeclaredState, DeclaredStates};
+use baton_proto::peer::{DeclaredRequest, DeclaredState, DeclaredStates};
 use baton_registry::Extensions;
 use consensus::MAX_COMMAND_BYTES;
 use network::entries::Entry;
@@ -371,29 +371,15 @@ impl Planner {
         };
         if self.confirmed.load(Relaxed) != *revision {
             let switches = inputs.network.switches.keys().copied().collect();
-            self.await_switches(switches, |_, it| Ok(it.states.iter().any(has_them))).await?;
+            let asks = |_| DeclaredRequest { entries: Some(*revision), ..Default::default() };
+            self.await_switches(switches, asks, |_, it| Ok(it.states.iter().any(has_them))).await?;
         }
         self.confirmed.store(*revision, Relaxed);
         Ok(())
     }
 
-    /// Declares changes, and waits until the switches have made them.
+    /// Declares those changes that are news, and waits until the switches have made all.
     async fn carry_out(
-        &self,
-        inputs: &Inputs,
-        changes: &Changes,
-        revisions: &mut BTreeMap<Dpid, u64>,
-    ) -> Result<(), Stop> {
-        self.declare(inputs, changes, revisions).await?;
-        self.await_switches(changes.keys().copied().collect(), |dpid, answer| {
-            let revision = revisions.get(&dpid).copied().unwrap_or(0);
-            Ok(answer.revision >= revision && has_made(dpid, answer, &changes[&dpid])?)
-        })
-        .await
-    }
-
-    /// Puts the changes that are news into the log.
-    async fn declare(
         &self,
         inputs: &Inputs,
         changes: &Changes,
@@ -428,22 +414,32 @@ impl Planner {
                 }
             }
         }
-        Ok(())
+        let asks = |dpid| DeclaredRequest {
+            awaits: revisions.get(&dpid).copied(),
+            // The pipeline has the settings of ports.
+            entries: changes[&dpid].iter().any(|it| it.kind == ObjectKind::Port).then_some(0),
+            ..Default::default()
+        };
+        self.await_switches(changes.keys().copied().collect(), asks, |dpid, answer| {
+            let revision = revisions.get(&dpid).copied().unwrap_or(0);
+            Ok(answer.revision >= revision && has_made(dpid, answer, &changes[&dpid])?)
+        })
+        .await
     }
 
     /// Waits until switches have made some changes. One that no node is connected to makes them when it returns.
     async fn await_switches(
         &self,
         mut waiting: Vec<Dpid>,
+        asks: impl Fn(Dpid) -> DeclaredRequest + Send + Copy,
         is_done: impl Fn(Dpid, &DeclaredStates) -> Result<bool, Stop>,
     ) -> Result<(), Stop> {
         let Member { log, security, registry, .. } = &self.member;
         let connect = || Owners::new(log.id, &log.consensus, security, registry);
-        let (mut owners, mut pause) = (connect(), PAUSE / 16);
-        let mut deadline = Instant::now() + INSTALL_WITHIN;
+        let (mut owners, mut deadline) = (connect(), Instant::now() + INSTALL_WITHIN);
         loop {
             let (asked, mut is_any_silent) = (std::mem::take(&mut waiting), false);
-            let mut answers = owners.states(asked.clone(), None);
+            let mut answers = owners.states(asked.clone(), asks);
             for &dpid in &asked {
                 let answer = answers.next().await.flatten();
                 let is_connected = log.consensus.read(|state| {
@@ -466,8 +462,8 @@ impl Planner {
             if is_any_silent {
                 owners = connect();
             }
-            pause = PAUSE.min(2 * pause);
-            sleep(pause).await;
+            // An owner answers early only if the switch moves, or if it runs the last release.
+            sleep(PAUSE).await;
             if !log.consensus.leader().borrow().is_me {
                 return Err(Stop::Stale);
             }

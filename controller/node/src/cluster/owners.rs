@@ -41,31 +41,20 @@ impl<'a> Owners<'a> {
     }
 
     /// Returns the state of each declared object, for each of these switches in turn. A switch whose owner does not answer has none.
-    /// With a `flow`, all objects except the flow of that name may be left out.
-    pub fn states(
-        &self,
+    pub fn states<'b>(
+        &'b self,
         switches: Vec<Dpid>,
-        flow: Option<String>,
-    ) -> BoxStream<'_, Option<DeclaredStates>> {
+        asked: impl Fn(Dpid) -> DeclaredRequest + Send + 'b,
+    ) -> BoxStream<'b, Option<DeclaredStates>> {
         // No question is open while the caller takes its time over an answer.
-        let ask_all = move |some: Vec<Dpid>| {
-            join_all(some.into_iter().map(|dpid| self.ask(dpid, None, flow.clone())))
-        };
+        let ask_all =
+            move |some: Vec<Dpid>| join_all(some.into_iter().map(|it| self.ask(it, asked(it))));
         stream::iter(switches).chunks(AT_ONCE).then(ask_all).flat_map(stream::iter).boxed()
     }
 
-    /// Waits until a switch has confirmed or refused a revision, and returns at least the objects that are not installed.
-    pub async fn await_revision(&self, dpid: Dpid, revision: u64) -> Option<DeclaredStates> {
-        self.ask(dpid, Some(revision), None).await
-    }
-
-    async fn ask(
-        &self,
-        dpid: Dpid,
-        awaits: Option<u64>,
-        flow: Option<String>,
-    ) -> Option<DeclaredStates> {
-        let asked = DeclaredRequest { dpid: dpid.to_string(), awaits, flow };
+    /// Asks the owner of one switch.
+    pub async fn ask(&self, dpid: Dpid, mut asked: DeclaredRequest) -> Option<DeclaredStates> {
+        asked.dpid = dpid.to_string();
         let owner = self.consensus.read(|state| peer_of(state, state.owner_of(dpid)?))?;
         if owner.0 == self.me {
             return own_states(self.registry, dpid, asked).await.ok();

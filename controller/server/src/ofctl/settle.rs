@@ -6,6 +6,7 @@
 
 use crate::operations::{Operations, ask_owners};
 use baton_proto::admin::Declaration;
+use baton_proto::peer::{DeclaredRequest, DeclaredStates};
 use openflow::Dpid;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
@@ -21,10 +22,16 @@ pub(super) async fn settle(
     revision: u64,
     changes: &[Declaration],
 ) {
+    let asked = DeclaredRequest { awaits: Some(revision), ..DeclaredRequest::default() };
+    let is_settled = |answer: DeclaredStates| {
+        let mut pending = answer.states.iter().filter(|object| object.state == "pending");
+        answer.revision >= revision
+            && !pending.any(|object| changes.iter().any(|change| change.name == object.name))
+    };
     let settled = async {
         let mut pause = FIRST_PAUSE;
         // The owner usually answers only when it is done. It may change meanwhile.
-        while !is_settled(operations, dpid, revision, changes).await {
+        while !ask_owners(&operations.node).ask(dpid, asked.clone()).await.is_some_and(is_settled) {
             sleep(pause).await;
             pause *= 2;
         }
@@ -33,17 +40,4 @@ pub(super) async fn settle(
     if timeout(TIMEOUT, async { tokio::join!(settled, operations.catch_up()) }).await.is_err() {
         tracing::debug!(%dpid, "the switch does not have the change of a script yet");
     }
-}
-
-async fn is_settled(
-    operations: &Operations,
-    dpid: Dpid,
-    revision: u64,
-    changes: &[Declaration],
-) -> bool {
-    ask_owners(&operations.node).await_revision(dpid, revision).await.is_some_and(|answer| {
-        let mut pending = answer.states.iter().filter(|object| object.state == "pending");
-        answer.revision >= revision
-            && !pending.any(|object| changes.iter().any(|change| change.name == object.name))
-    })
 }

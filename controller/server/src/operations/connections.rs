@@ -66,7 +66,7 @@ impl Operations {
         let switches: BTreeSet<Dpid> =
             all.iter().flat_map(objects_of).map(|(dpid, ..)| dpid).collect();
         let owners = ask_owners(node);
-        let answers = owners.states(switches.iter().copied().collect(), None);
+        let answers = owners.states(switches.iter().copied().collect(), |_| Default::default());
         let answers: Vec<_> = answers.map(by_object).collect().await;
         let reported = switches.into_iter().zip(answers).collect();
         let connections = all.into_iter().map(|routed| connection_of(routed, &reported)).collect();

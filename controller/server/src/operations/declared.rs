@@ -6,7 +6,7 @@ use super::{Node, Operations, batches, clip, parse};
 use crate::convert::declared_of;
 use baton_node::cluster::owners::Owners;
 use baton_proto::admin as proto;
-use baton_proto::peer::DeclaredStates;
+use baton_proto::peer::{DeclaredRequest, DeclaredStates};
 use openflow::Dpid;
 use state::{Declaration, Declarations, Done, ObjectKind, Op};
 use std::collections::BTreeMap;
@@ -107,7 +107,8 @@ impl Operations {
             let owners = ask_owners(&node);
             let asked = wanted.iter().map(|(dpid, _)| *dpid).filter(|_| request.states);
             let flow = request.name.clone().filter(|_| kind == Some(ObjectKind::Flow));
-            let mut answers = owners.states(asked.collect(), flow);
+            let question = move |_| DeclaredRequest { flow: flow.clone(), ..Default::default() };
+            let mut answers = owners.states(asked.collect(), question);
             for (dpid, declared) in wanted {
                 let states = by_object(answers.next().await.flatten());
                 let mut rest = objects(&declared, kind, request.name.as_deref(), &states)

@@ -38,7 +38,7 @@ impl Operations {
             .collect();
         let mut rules = Vec::new();
         let owners = ask_owners(&self.node);
-        let mut answers = owners.states(lists.keys().copied().collect(), None);
+        let mut answers = owners.states(lists.keys().copied().collect(), |_| Default::default());
         for (dpid, list) in lists {
             let mut reported = by_object(answers.next().await.flatten());
             let unreported = if reported.is_empty() { "" } else { "pending" };
